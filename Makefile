@@ -56,7 +56,7 @@ TEST_JOBS ?= $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > 5 ? n : 5)))
 # such limit, because the nodes that share a test's process would raise the alarm memory_high.
 tests = GOGC=400 $(ALONE) go test -toolexec 'env $(GC_ENV) GOGC=off' -json -vet=off -timeout $(if $(filter long,$(PHAROS_TESTS)),150m,40m) $(1) | $(BIN)/summary
 
-.PHONY: help modules run build check static format test test-long coredns h2spec race lint vuln fix fuzz bench e2e integrations integrations-prepare ui ui-check ui-lock e2e-ui timed
+.PHONY: help modules run build check static format test test-long coredns h2spec race lint vuln fix fuzz bench e2e integrations integrations-prepare ui ui-check ui-types ui-lock e2e-ui timed
 
 help: ## list the targets
 	@awk -F ':.*## ' -v first='run demo build test check fix' ' \
@@ -326,7 +326,11 @@ integrations-prepare: modules ui/node_modules/.stamp
 ui: ui/node_modules/.stamp ## rebuild the console into ui/dist, which is committed
 	cd ui && npm run --silent test && npm run --silent build
 
-# Run the console's format, lint and type checks and unit tests, and check that ui/dist is up to date.
+ui-types: ui/node_modules/.stamp ## regenerate the response schemas and the console's API types from the Go types
+	go test ./test/openapi -run '^TestHandlers$$' -update
+	cd ui && npm run --silent generate
+
+# Run the console's format, lint and type checks and unit tests, and check that its API types and ui/dist are up to date.
 ui-check: ui/node_modules/.stamp
 	cd ui && npm run --silent lint && npm run --silent check && npm run --silent types && npm run --silent test
 

@@ -26,7 +26,9 @@ const hash = (names) => {
 };
 
 const built = () => files('dist').filter((name) => name !== 'dist/BUILD.json');
-const state = { source: hash(inputs.flatMap(files)), output: hash(built()) };
+// The generated types do not affect the build output, so a change to a Go type needs no rebuild.
+const sources = inputs.flatMap(files).filter((name) => name !== 'src/api/generated.d.ts');
+const state = { source: hash(sources), output: hash(built()) };
 
 const zipped = (name) => gzipSync(readFileSync(path.join(root, name)), { level: 9 }).length;
 

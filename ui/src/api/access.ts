@@ -1,5 +1,6 @@
+import type { AccountsGrantView, AuthGroupClaim } from './generated';
 import { del, get, post, put } from './http';
-import type { Page, PermissionRow, RoleRow, UserRow } from './types';
+import type { Page } from './types';
 
 export const accessKeys = {
   all: ['access'] as const,
@@ -15,74 +16,46 @@ const fuzzy = (text: string) => (text ? `*${text}*` : '');
 export const maxNameLength = 50;
 
 export const listUsers = (name: string, page: number, size: number) =>
-  get<Page<UserRow>>('v3/auth/user/list', { username: fuzzy(name), search: 'blur', pageNo: page, pageSize: size });
+  get('v3/auth/user/list', { username: fuzzy(name), search: 'blur', pageNo: page, pageSize: size });
 
-export const createUser = (username: string, password: string) => post<string>('v3/auth/user', { username, password });
+export const createUser = (username: string, password: string) => post('v3/auth/user', { username, password });
 
-export const resetPassword = (username: string, newPassword: string) => put<boolean>('v3/console/ext/user/password', { username, newPassword });
+export const resetPassword = (username: string, newPassword: string) => put('v3/console/ext/user/password', { username, newPassword });
 
 /** What happens to the tokens that are in use. Without a choice, the server rejects the deletion and names them. 'revoke' also cuts off the user's other clients. */
 export type TokenChoice = 'transfer' | 'revoke';
 
 export const deleteUser = (username: string, tokens?: TokenChoice) =>
-  del<{ name: string; narrowed: boolean }[]>('v3/console/ext/user', { username, transferTokens: tokens === 'transfer', force: tokens === 'revoke' });
+  del('v3/console/ext/user', { username, transferTokens: tokens === 'transfer', force: tokens === 'revoke' });
 
 export const listRoles = (username: string, role: string, page: number, size: number) =>
-  get<Page<RoleRow>>('v3/auth/role/list', { username: fuzzy(username), role: fuzzy(role), search: 'blur', pageNo: page, pageSize: size });
+  get('v3/auth/role/list', { username: fuzzy(username), role: fuzzy(role), search: 'blur', pageNo: page, pageSize: size });
 
-export const countUsersOf = async (role: string) =>
-  (await get<Page<RoleRow>>('v3/auth/role/list', { role, search: 'accurate', pageNo: 1, pageSize: 1 })).totalCount;
+export const countUsersOf = async (role: string) => (await get('v3/auth/role/list', { role, search: 'accurate', pageNo: 1, pageSize: 1 })).totalCount;
 
 export const adminRole = 'ROLE_ADMIN';
 
 export const bindRole = (role: string, username: string) =>
-  role === adminRole ? post<unknown>('v3/console/ext/user/admin', { username }) : post<unknown>('v3/auth/role', { role, username });
+  role === adminRole ? post('v3/console/ext/user/admin', { username }) : post('v3/auth/role', { role, username });
 
-export const unbindRole = (role: string, username: string) => put<boolean>('v3/console/ext/user/roles', { username, remove: JSON.stringify([role]) });
+export const unbindRole = (role: string, username: string) => put('v3/console/ext/user/roles', { username, remove: JSON.stringify([role]) });
 
 export const listPermissions = (role: string, page: number, size: number) =>
-  get<Page<PermissionRow>>('v3/auth/permission/list', { role: fuzzy(role), search: 'blur', pageNo: page, pageSize: size });
+  // The endpoint returns a boolean only without the parameter search.
+  get('v3/auth/permission/list', { role: fuzzy(role), search: 'blur', pageNo: page, pageSize: size }) as Promise<Page<AccountsGrantView>>;
 
 /** Grants a permission, and returns the server's warning if the permission can never match. */
-export async function grant({ role, resource, action }: PermissionRow): Promise<string> {
+export async function grant({ role, resource, action }: AccountsGrantView): Promise<string> {
   let warning = '';
-  await post<string>('v3/auth/permission', { role, resource, action }, { onWarning: (text) => (warning = text) });
+  await post('v3/auth/permission', { role, resource, action }, { onWarning: (text) => (warning = text) });
   return warning;
 }
 
-export const revoke = ({ role, resource, action }: PermissionRow) => del<boolean>('v3/console/ext/permission', { role, resource, action });
+export const revoke = ({ role, resource, action }: AccountsGrantView) => del('v3/console/ext/permission', { role, resource, action });
 
-export type ClaimSource = 'idToken' | 'accessToken' | 'userInfo';
-
-export interface GroupClaim {
-  name: string;
-  source: ClaimSource;
-  values: string[];
-  admin?: boolean;
-  /** The reason why the current values are unavailable. If set, the values are the last known ones. */
-  unknown?: string;
-  read: number;
-}
-
-/** The identity of a single sign-on user and the source of each role. */
-export interface LoginReport {
-  otherNames: string[];
-  issuer: string;
-  subject: string;
-  adminRole: string;
-  roles: { role: string; through: string }[];
-  login: {
-    time: number;
-    bearer: boolean;
-    name: string;
-    nameClaim: string;
-    claims: Partial<Record<ClaimSource, string[]>>;
-    groupClaims: GroupClaim[];
-    warnings?: string[];
-  } | null;
-}
+export type ClaimSource = AuthGroupClaim['source'];
 
 export const loginReportQuery = (username: string) => ({
   queryKey: accessKeys.login(username),
-  queryFn: () => get<LoginReport>('v3/console/ext/user/login', { username }),
+  queryFn: () => get('v3/console/ext/user/login', { username }),
 });

@@ -1,11 +1,11 @@
+import type { BulkItem, BulkView } from './generated';
 import { get, post, type Params } from './http';
 import type { Said } from './policy';
 import type { Write } from './preview';
 
 const root = 'v3/console/ext/bulk';
 
-type Effect = 'create' | 'update' | 'delete' | 'none';
-export type Outcome = 'waiting' | 'done' | 'skipped' | 'conflict' | 'denied' | 'failed';
+export type Outcome = BulkItem['outcome'];
 
 export interface Target {
   kind: 'config' | 'instance' | 'service';
@@ -34,30 +34,14 @@ export interface Seen {
 /** The maximum number of items in a bulk plan. */
 export const maxPlanned = 1000;
 
-export interface Item {
+/** The Go types of these fields depend on the action of the plan. */
+export interface Item extends BulkItem {
   target: Target;
-  effect: Effect;
   before: Seen | null;
   after: Seen | null;
-  warnings: { key: string; params: Record<string, string> }[];
-  allowed: boolean;
-  outcome: Outcome;
-  error?: string;
 }
 
-export interface Plan {
-  planId: string;
-  action: string;
-  undoes?: string;
-  state: 'planned' | 'applying' | 'applied';
-  made: number;
-  expires: number;
-  done: number;
-  of: number;
-  undoable: number;
-  effects: Partial<Record<Effect, number>>;
-  outcomes: Partial<Record<Outcome, number>>;
-  refused: number;
+export interface Plan extends BulkView {
   items: Item[];
 }
 
@@ -70,13 +54,13 @@ export interface Ask {
 }
 
 export const makePlan = ({ action, namespaceId, selection, more = {} }: Ask) =>
-  post<Plan>(`${root}/plan`, { action, namespaceId, ...(selection ? { selection: JSON.stringify(selection) } : { query: true }), ...more });
+  post(`${root}/plan`, { action, namespaceId, ...(selection ? { selection: JSON.stringify(selection) } : { query: true }), ...more }) as Promise<Plan>;
 
-export const readPlan = (id: string) => get<Plan>(`${root}/${id}`);
+export const readPlan = (id: string) => get(`${root}/${id}`) as Promise<Plan>;
 
-export const applyPlan = (id: string, said: Said) => post<Plan>(`${root}/${id}/apply`, { ...said }, { long: true });
+export const applyPlan = (id: string, said: Said) => post(`${root}/${id}/apply`, { ...said }, { long: true }) as Promise<Plan>;
 
 /** The request that applies a plan, for its preview. Only plans that change configs have one. */
 export const planWrite = (id: string): Write => ({ method: 'POST', path: `${root}/${id}/apply`, params: {}, long: true });
 
-export const undoPlan = (id: string) => post<Plan>(`${root}/${id}/undo-plan`, {});
+export const undoPlan = (id: string) => post(`${root}/${id}/undo-plan`, {}) as Promise<Plan>;

@@ -1,79 +1,17 @@
+import type { ChangesEvent, ChangesPage } from './generated';
 import { get } from './http';
-import type { AttributeChange, Write } from './preview';
-import type { Answering } from './types';
-
-export interface Subject {
-  kind: string;
-  namespaceId?: string;
-  groupName?: string;
-  name?: string;
-  /** A rollout name, a cluster name, or an instance as cluster/ip:port. */
-  part?: string;
-}
+import type { Write } from './preview';
 
 /** The state of a subject before or after a change. The fields depend on the subject's kind. */
 export type State = Record<string, unknown>;
 
-/** The change to one config in a change set. before and after are content digests. */
-export interface Made {
-  groupName: string;
-  dataId: string;
-  grayName?: string;
-  before: string;
-  after: string;
-}
-
-export interface ChangeEvent {
-  id: string;
-  at: number;
-  subject: Subject;
-  action: 'create' | 'update' | 'delete' | 'call';
-  user?: string;
-  address?: string;
-  job?: string;
-  call?: string;
-  params?: Record<string, string>;
-  note?: string;
-  /** The operation ID, shared by all events of one request or job. */
-  act?: string;
+export interface ChangeEvent extends ChangesEvent {
   before?: State;
   after?: State;
-  nid?: string;
-  approver?: string;
-  configs?: Made[];
-  count?: number;
-  /** The event removed a config rollout whose content had become the main version. */
-  promoted?: boolean;
-  /** The attributes that a publish changed, if it left the content as it was. */
-  attributes?: AttributeChange[];
-  /** An address drain or its undo. */
-  drain?: boolean;
-  undoable: boolean;
 }
 
-/** A recent change that is related to a problem. */
-export interface PossibleCause {
-  /** The change touched the problem's service or config, a config that the service listens to, or a dependency. */
-  relation: 'service' | 'config' | 'listened' | 'dependency';
-  id: string;
-  at: number;
-  namespaceId?: string;
-  summary: string;
-  /** The console route of the diff. */
-  link: string;
-  undoLink?: string;
-  undoCommand?: string;
-  undone?: boolean;
-  /** Up to two more candidates. */
-  others?: Omit<PossibleCause, 'others'>[];
-}
-
-export interface ChangeHistory {
+export interface ChangeHistory extends ChangesPage {
   items: ChangeEvent[];
-  next: string;
-  nodes: Answering[] | null;
-  /** The reason why config changes are missing from the page. */
-  lacking?: string;
 }
 
 export type Asked = Partial<
@@ -89,7 +27,7 @@ export const maxUndo = 200;
 /** The query key of the change history. It is also the name of the live update topic. */
 export const changesKey = ['changes'] as const;
 
-export const listChanges = (asked: Asked, signal?: AbortSignal) => get<ChangeHistory>(root, asked, signal);
+export const listChanges = (asked: Asked, signal?: AbortSignal) => get(root, asked, signal) as Promise<ChangeHistory>;
 
 export const undoChanges = (events: ChangeEvent[]): Write => ({
   method: 'POST',

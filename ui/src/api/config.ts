@@ -1,9 +1,9 @@
 import { ApiError } from './errors';
+import type { ConfigImported, ConfigReleaseText, ConfigsConfigOne, ConfigsImportPlan } from './generated';
 import { address, get, post, postFile, type Step } from './http';
 import type { Said } from './policy';
-import type { AttributeChange, Preview, Write, SecretsChoice } from './preview';
-import type { Cursor } from './session';
-import { everywhere, paging, type Answering, type ConfigDetail, type ImportResult, type Page } from './types';
+import type { Write, SecretsChoice } from './preview';
+import { everywhere, paging } from './types';
 
 /** Identifies a config. */
 export interface ConfigName {
@@ -15,38 +15,7 @@ export interface ConfigName {
 const root = 'v3/console/ext';
 const named = (c: ConfigName) => ({ namespaceId: c.ns, groupName: c.group, dataId: c.dataId });
 
-export interface ConfigRow {
-  id: string;
-  namespaceId: string;
-  groupName: string;
-  dataId: string;
-  type: string;
-  appName: string;
-  desc: string;
-  tags: string[];
-  md5: string;
-  size: number;
-  modified: number;
-  user: string;
-  gray: string[];
-  listeners: number;
-  behind: number;
-  encrypted: boolean;
-  may: string;
-}
-
-export interface Facet {
-  value: string;
-  count: number;
-}
-
 export type FacetName = 'groupName' | 'type' | 'appName' | 'tags';
-
-export interface ConfigPage extends Page<ConfigRow> {
-  facets?: Record<FacetName, Facet[]>;
-  /** True if an export of these configs has masks instead of secrets. */
-  masked?: boolean;
-}
 
 interface ConfigQuery {
   namespaceId: string;
@@ -98,85 +67,11 @@ export function matching({ namespaceId: _, pageNo: _page, pageSize: _size, sort:
   return { ...filter, changedAfter: ago && Date.now() - ago };
 }
 
-export interface Gray {
-  name: string;
-  kind: 'beta' | 'tag' | 'labels';
-  rule: string;
-  addresses?: string[];
-  tag?: string;
-  md5: string;
-  modified: number;
-  content: string;
-  /** The MD5 of the stable version when the rollout started, or empty if unknown. */
-  baseMd5: string;
-  /** True if promoting the rollout would revert a later publish. */
-  outdated: boolean;
-}
-
-export interface ConfigFull extends ConfigDetail {
-  size: number;
-  user: string;
-  modified: number;
-  version: string;
-  may: string;
-  gray: Gray[];
-  listeners: number;
-  behind: number;
-  /** The locations of the secrets that the server masked in the content. */
-  masks?: Hidden[];
-  /** Whether the user may reveal the secrets. */
-  reveal?: boolean;
-}
-
-/** The location of a masked secret. */
-export interface Hidden {
-  line: number;
-  path: string;
-}
-
 /** The server's placeholder for a masked secret. In a publish, it stands for the config's current value at that place. */
 export const maskToken = '___MASKED___';
 
-export interface Version {
-  nid: string;
-  version: string;
-  /** A baseline is the content that the oldest recorded change replaced. Its time is the time of that change. */
-  kind: 'create' | 'publish' | 'remove' | 'gray' | 'gray_remove' | 'baseline';
-  grayName: string;
-  md5: string;
-  previousMd5: string;
-  user: string;
-  address: string;
-  at: number;
-  type: string;
-  /** The author's change note, if any. */
-  note: string;
-  /** The approver, if the version came from a change request. */
-  approver?: string;
-  draftId?: string;
-  current: boolean;
-  /** True if the rollout ended because its content became the stable version. */
-  promoted?: boolean;
-  namespaceId?: string;
-  groupName?: string;
-  dataId?: string;
-}
-
-interface VersionFull extends Version {
-  content: string | null;
-  previous: string | null;
-  /** For the start or end of a rollout, the stable version at that time. */
-  stable?: string;
-  /** The masked content after the change, with a mark on each secret that it set. Absent without such a secret. */
-  marked?: string;
-  /** The masked current version, with a mark on each secret that differs from content. Absent without such a secret. */
-  markedCurrent?: string;
-  /** The attributes that a publish changed, if it left the content as it was. */
-  attributes?: AttributeChange[];
-}
-
 /** Returns the content that clients received before and after a version. Outside a rollout, they receive the stable version. */
-export const receivedContent = ({ previous, content, marked, stable = '' }: VersionFull) => ({
+export const receivedContent = ({ previous, content, marked, stable = '' }: ConfigReleaseText) => ({
   before: previous ?? stable,
   after: marked || content || stable,
 });
@@ -210,11 +105,11 @@ export const configKeys = {
 
 export function queryConfigs({ changed, ...q }: ConfigQuery, signal?: AbortSignal) {
   const ago = agoes[changed ?? ''];
-  return get<ConfigPage>(`${root}/configs`, { ...everywhere(q), changedAfter: ago && Date.now() - ago, facets: true }, signal);
+  return get(`${root}/configs`, { ...everywhere(q), changedAfter: ago && Date.now() - ago, facets: true }, signal);
 }
 
 /** Fetches a config. Secrets are included only if masked is false and the user may reveal them. */
-export const getFull = (c: ConfigName, masked = true) => get<ConfigFull>(`${root}/config`, { ...named(c), masked });
+export const getFull = (c: ConfigName, masked = true) => get(`${root}/config`, { ...named(c), masked });
 
 interface Wanted {
   line?: number;
@@ -223,11 +118,10 @@ interface Wanted {
 }
 
 /** Reveals secrets of a config. The server records the request in the audit log. */
-export const reveal = (c: ConfigName, wanted: Wanted) =>
-  post<{ md5: string; values: (Hidden & { value: string })[] }>(`${root}/config/reveal`, { ...named(c), ...wanted });
+export const reveal = (c: ConfigName, wanted: Wanted) => post(`${root}/config/reveal`, { ...named(c), ...wanted });
 
 /** Returns the config with all secrets unmasked, after making an audited reveal request for them. */
-export async function revealWhole(c: ConfigName, known: ConfigFull): Promise<ConfigFull> {
+export async function revealWhole(c: ConfigName, known: ConfigsConfigOne): Promise<ConfigsConfigOne> {
   if (known.masks?.length) await reveal(c, { md5: known.md5 ?? undefined });
   for (const gray of known.gray ?? []) {
     if (gray.content.includes(maskToken)) await reveal(c, { name: gray.name, md5: gray.md5 });
@@ -249,19 +143,8 @@ interface Edit {
   masked: boolean;
 }
 
-export interface MergedEdit {
-  current: string;
-  /** The current content, with a mark on the mask of each changed secret. */
-  theirs: string;
-  /** The result, or null while a conflict has no choice. */
-  content: string | null;
-  conflicts: { theirs: string[]; mine: string[] }[];
-  /** The keys whose merged value neither side intended. */
-  keys: string[];
-}
-
 /** Combines an unpublished edit with the current version. It writes nothing. */
-export const mergeEdit = (c: ConfigName, edit: Edit) => post<MergedEdit>(`${root}/config/merge`, { ...named(c), ...edit });
+export const mergeEdit = (c: ConfigName, edit: Edit) => post(`${root}/config/merge`, { ...named(c), ...edit });
 
 interface Publication {
   content: string;
@@ -291,9 +174,9 @@ export const promoteGray = (c: ConfigName, name: string, expect: string, expectG
 
 export const removeGray = (c: ConfigName, name: string): Write => ({ method: 'DELETE', path: `${root}/config/gray`, params: { ...named(c), name } });
 
-export const listVersions = (c: ConfigName, pageNo: number, pageSize = 50) => get<Page<Version>>(`${root}/config/versions`, { ...named(c), pageNo, pageSize });
+export const listVersions = (c: ConfigName, pageNo: number, pageSize = 50) => get(`${root}/config/versions`, { ...named(c), pageNo, pageSize });
 
-export const getVersion = (c: ConfigName, nid: string) => get<VersionFull>(`${root}/config/version`, { ...named(c), nid, masked: true });
+export const getVersion = (c: ConfigName, nid: string) => get(`${root}/config/version`, { ...named(c), nid, masked: true });
 
 export const restore = (c: ConfigName, nid: string, expect: string): Write => ({
   method: 'POST',
@@ -301,74 +184,21 @@ export const restore = (c: ConfigName, nid: string, expect: string): Write => ({
   params: { ...named(c), nid, expect },
 });
 
-export const listRecycle = (namespaceId: string, q: string, cursor: string) => get<Cursor<Version>>(`${root}/recycle`, { namespaceId, q, cursor, limit: 100 });
-
-export interface Listener {
-  name?: string;
-  inferred?: boolean;
-  account?: string;
-  address: string;
-  ip: string;
-  app: string;
-  agent: string;
-  transport: string;
-  node: string;
-  md5: string;
-  version: string;
-  versionAt?: number;
-  state: 'current' | 'gray' | 'behind' | 'missing';
-  since: number;
-  namespaceId: string;
-  groupName: string;
-  dataId: string;
-  /** True if the config is missing but the client receives another config of the same family. */
-  optional?: boolean;
-  near?: Near[];
-}
-
-/** A config with a similar name, which the client may have intended. */
-export interface Near {
-  namespaceId: string;
-  groupName: string;
-  dataId: string;
-  differs: ('namespace' | 'group' | 'case' | 'ending' | 'spelling')[];
-}
-
-export interface Convergence {
-  target: { md5: string; version: string; modified: number };
-  gray: { name: string; md5: string }[];
-  counts: { total: number; current: number; gray: number; behind: number };
-  clients: Omit<Listener, 'near'>[];
-  truncated: boolean;
-  nodes: Answering[];
-}
+export const listRecycle = (namespaceId: string, q: string, cursor: string) => get(`${root}/recycle`, { namespaceId, q, cursor, limit: 100 });
 
 /** The polling interval of listener counts, in milliseconds. No live update reports the changes of listeners. */
 export const listenerInterval = 5000;
 
 export const convergenceQuery = (c: ConfigName) => ({ queryKey: configKeys.convergence(c), queryFn: () => getConvergence(c) });
 
-interface Matches {
-  matched: (Omit<Listener, 'near'> & { sees: boolean })[];
-  count: number;
-  total: number;
-  nodes: Answering[];
-}
-
 /** Returns the current listeners that a rollout rule matches. */
 export const previewGray = (c: ConfigName, kind: 'beta' | 'tag', value: string) =>
-  post<Matches>(`${root}/config/gray/preview`, { ...named(c), ...(kind === 'beta' ? { kind: 'ip', betaIps: value } : { kind: 'tag', tag: value }) });
-
-interface Repushed {
-  told: number;
-  results: { address: string; node: string; result: 'told' | 'later' | 'absent' }[];
-  nodes: Answering[];
-}
+  post(`${root}/config/gray/preview`, { ...named(c), ...(kind === 'beta' ? { kind: 'ip', betaIps: value } : { kind: 'tag', tag: value }) });
 
 /** Sends the change notification again to the given clients. */
-export const repush = (c: ConfigName, addresses: string[]) => post<Repushed>(`${root}/config/repush`, { ...named(c), connections: addresses.join(',') });
+export const repush = (c: ConfigName, addresses: string[]) => post(`${root}/config/repush`, { ...named(c), connections: addresses.join(',') });
 
-const getConvergence = (c: ConfigName) => get<Convergence>(`${root}/config/convergence`, named(c));
+const getConvergence = (c: ConfigName) => get(`${root}/config/convergence`, named(c));
 
 interface ListenerQuery {
   namespaceId: string;
@@ -379,29 +209,9 @@ interface ListenerQuery {
   pageSize: number;
 }
 
-export const listListeners = (q: ListenerQuery) => get<Page<Listener> & { nodes: Answering[] | null }>(`${root}/listeners`, { ...q });
+export const listListeners = (q: ListenerQuery) => get(`${root}/listeners`, { ...q });
 
-export interface PlanItem {
-  groupName: string;
-  dataId: string;
-  type: string;
-  size: number;
-  state: 'new' | 'same' | 'different';
-  may: boolean;
-}
-
-export interface ImportPlan {
-  namespaceId: string;
-  exists: boolean;
-  items: PlanItem[];
-  skipped: { file?: string; reason?: string; itemName: string }[];
-  counts: { new: number; same: number; different: number };
-  /** The dry run with the policy OVERWRITE, or the reason why that import would be rejected. */
-  preview?: Preview;
-  previewError?: string;
-}
-
-export function previewImport(ns: string, file: File, tell: (step: Step) => void, secrets?: SecretsChoice): Promise<ImportPlan> {
+export function previewImport(ns: string, file: File, tell: (step: Step) => void, secrets?: SecretsChoice): Promise<ConfigsImportPlan> {
   const body = new FormData();
   body.set('file', file, file.name);
   return postFile(`${root}/config/import/preview`, body, { namespaceId: ns, masked: true, secrets }, tell);
@@ -415,11 +225,13 @@ export function importConfigs(
   file: Blob,
   said: Said & { secrets: SecretsChoice | undefined },
   tell: (step: Step) => void,
-): Promise<ImportResult> {
+): Promise<ConfigImported> {
   const body = new FormData();
   body.set('policy', policy);
   body.set('file', file, 'import.zip');
-  return postFile(said.propose ? 'v3/console/cs/config/import/propose' : `${root}/config/import`, body, { namespaceId: ns, ...said }, tell);
+  // Only Nacos's endpoint can be proposed. Like every proposed write, it then returns a change request, which useAction handles.
+  const path = said.propose ? 'v3/console/cs/config/import' : (`${root}/config/import` as const);
+  return postFile(path, body, { namespaceId: ns, ...said }, tell) as Promise<ConfigImported>;
 }
 
 export const exportAddress = (

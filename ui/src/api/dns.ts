@@ -1,67 +1,16 @@
+import type { DomainsRecordView } from './generated';
 import { del, get, post, postFile, put, send, type Params } from './http';
 
 const root = 'v3/admin/dns';
 
-/** The DNS server status and listen address of the node that serves the console. */
-export interface DnsState {
-  enabled: boolean;
-  bindAddress: string;
-  port: number;
-  suffix: string;
-}
+export type RecordType = DomainsRecordView['type'];
 
-export type RecordType = 'A' | 'AAAA' | 'CNAME' | 'SERVICE' | 'SRV' | 'TXT' | 'MX' | 'PTR' | 'NS' | 'CAA';
-
-export interface DnsRecord {
-  id: string;
-  name: string;
-  type: RecordType;
-  value: string;
-  ttl?: number;
-  weight: number;
-  networks?: string[];
-  check?: string;
-  failing: boolean;
-  /** The reason why the health check fails or is skipped. */
-  cause?: string;
-}
-
-export interface ZoneSummary {
-  name: string;
-  ttl: number;
-  networks?: string[];
-  comment?: string;
-  serial: number;
-  recordCount: number;
-  failingCount: number;
-}
-
-export interface Zone extends ZoneSummary {
-  records: DnsRecord[];
-}
+export type Zone = Awaited<ReturnType<typeof getZone>>;
 
 /** The target zone of a write. If serial is set, the server rejects the write after any other change to the zone. */
 export interface ZoneRef {
   zone: string;
   serial?: number | undefined;
-}
-
-export type Imported = Record<'added' | 'changed' | 'removed' | 'unchanged', number> & { skipped?: string[]; warnings?: string[] };
-
-export interface AnswerLine {
-  name: string;
-  type: string;
-  ttl: number;
-  value: string;
-}
-
-export interface Answer {
-  rcode: string;
-  records: AnswerLine[];
-  additional: AnswerLine[];
-  /** The name that only an upstream DNS server could resolve. */
-  foreign?: string;
-  cause?: string;
 }
 
 export const dnsKeys = {
@@ -73,13 +22,12 @@ export const dnsKeys = {
   names: (ns: string, group: string, service: string) => ['dns', 'names', ns, group, service],
 };
 
-export const getDnsState = () => get<DnsState>(`${root}/state`);
-export const lookUp = (question: Params) => get<Answer>(`${root}/lookup`, question);
-export const getNames = (namespaceId: string, groupName: string, serviceName: string) =>
-  get<DnsState & { names: string[]; aliases: string[] }>(`${root}/names`, { namespaceId, groupName, serviceName });
+export const getDnsState = () => get(`${root}/state`);
+export const lookUp = (question: Params) => get(`${root}/lookup`, question);
+export const getNames = (namespaceId: string, groupName: string, serviceName: string) => get(`${root}/names`, { namespaceId, groupName, serviceName });
 
-export const listZones = () => get<ZoneSummary[]>(`${root}/zone/list`);
-export const getZone = (zone: string) => get<Zone>(`${root}/zone`, { zone });
+export const listZones = () => get(`${root}/zone/list`);
+export const getZone = (zone: string) => get(`${root}/zone`, { zone });
 export const createZone = (zone: string, fields: Params) => post(`${root}/zone`, { zone, ...fields });
 export const updateZone = (ref: ZoneRef, fields: Params) => put(`${root}/zone`, { ...ref, ...fields });
 export const deleteZone = (ref: ZoneRef) => del(`${root}/zone`, { ...ref });
@@ -88,7 +36,7 @@ export const exportZone = (zone: string) => send({ method: 'GET', path: `${root}
 export function importZone(ref: ZoneRef, file: Blob, how: { replace: boolean; dryRun: boolean; skipUnsupported: boolean }) {
   const body = new FormData();
   body.set('file', file);
-  return postFile<Imported>(`${root}/zone/import`, body, { ...ref, ...how }, () => undefined);
+  return postFile(`${root}/zone/import`, body, { ...ref, ...how }, () => undefined);
 }
 
 export const addRecord = (ref: ZoneRef, fields: Params) => post(`${root}/record`, { ...ref, ...fields });

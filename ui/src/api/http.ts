@@ -1,8 +1,22 @@
 import { ours, takeEarly } from '../early';
 import { createStore } from '../lib/store';
 import { ApiError, Interrupted, Unreachable } from './errors';
+import type { Responses } from './generated';
 
 export type Params = Record<string, string | number | boolean | undefined | null>;
+
+type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
+
+type Pattern<Path> = Path extends `${infer Head}:id${infer Tail}` ? `${Head}${string}${Tail}` : Path;
+
+/** For each method, the response data of its endpoints, by path. */
+export type Routes = { [M in Method]: { [Key in keyof Responses as Key extends `${M} ${infer Path}` ? Pattern<Path> : never]: Responses[Key] } };
+
+/** An endpoint that the server has. */
+export type Endpoint<M extends Method = Method> = { [One in M]: { method: One; path: keyof Routes[One] & string } }[M];
+
+/** The response data of an endpoint. */
+export type DataOf<E extends Endpoint> = Routes[E['method']][E['path'] & keyof Routes[E['method']]];
 
 /** Called when the session has expired. It resolves when the user has logged in again. */
 let renew: (() => Promise<void>) | undefined;
@@ -26,14 +40,16 @@ function encode(params: Params): URLSearchParams {
   return out;
 }
 
-/** Returns the URL of an endpoint. The URL is relative to the page, so that any path prefix works. */
-export function address(path: string, params: Params = {}): string {
+function urlOf(path: string, params: Params = {}): string {
   const query = encode(params).toString();
   return query ? `${path}?${query}` : path;
 }
 
+/** Returns the URL of an endpoint. The URL is relative to the page, so that any path prefix works. */
+export const address = (path: keyof Routes['GET'], params?: Params) => urlOf(path, params);
+
 interface Call {
-  method: 'GET' | 'POST' | 'PUT' | 'DELETE';
+  method: Method;
   path: string;
   query?: Params;
   form?: Params;
@@ -76,7 +92,7 @@ async function once(call: Call): Promise<unknown> {
   if (call.long) return runJob(call, jobStep.set).finally(() => jobStep.set(undefined));
   let response: Response;
   try {
-    const url = address(call.path, call.query);
+    const url = urlOf(call.path, call.query);
     response = await ((call.method === 'GET' && takeEarly(url)) || fetch(url, request(call)));
   } catch (cause) {
     if (call.signal?.aborted) throw cause;
@@ -110,18 +126,25 @@ async function guarded(call: Call): Promise<unknown> {
   }
 }
 
-/** Sends a request and returns the whole response body. If the session has expired, it retries once after a new login. */
-export const send = (call: Call): Promise<unknown> => (call.anonymous ? once(call) : guarded(call));
+const dispatch = (call: Call): Promise<unknown> => (call.anonymous ? once(call) : guarded(call));
 
-async function data<T>(call: Call): Promise<T> {
-  const answer = await send((call.form ?? call.query)?.propose ? { ...call, path: `${call.path}/propose` } : call);
+/** Sends a request and returns the whole response body. If the session has expired, it retries once after a new login. */
+export const send: (call: Call & Endpoint) => Promise<unknown> = dispatch;
+
+// A write with the parameter propose goes to the endpoint that submits it as a change request.
+const proposed = (call: Call): Call => ((call.form ?? call.query)?.propose ? { ...call, path: `${call.path}/propose` } : call);
+
+/** Sends a request and returns the data of its response. The caller states the type, because the path may have a suffix such as /dry-run. */
+export async function data<T>(call: Call): Promise<T> {
+  const answer = await dispatch(proposed(call));
   return (answer as { data: T }).data;
 }
 
-export const get = <T>(path: string, query?: Params, signal?: AbortSignal) =>
-  data<T>({ method: 'GET', path, ...(query ? { query } : {}), ...(signal ? { signal } : {}) });
+export const get = <P extends keyof Routes['GET']>(path: P, query?: Params, signal?: AbortSignal) =>
+  data<Routes['GET'][P]>({ method: 'GET', path, ...(query ? { query } : {}), ...(signal ? { signal } : {}) });
 
-export const post = <T>(path: string, form: Params, more: Partial<Call> = {}) => data<T>({ method: 'POST', path, form, ...more });
+export const post = <P extends keyof Routes['POST']>(path: P, form: Params, more: Partial<Call> = {}) =>
+  data<Routes['POST'][P]>({ method: 'POST', path, form, ...more });
 
 /** The progress of a long job: the bytes uploaded, then the items that the server has checked, then those that it has written. */
 export interface Step {
@@ -181,7 +204,7 @@ function runJob(call: Call, tell: (step: Step) => void): Promise<unknown> {
       clearTimeout(silence);
       silence = setTimeout(() => request.abort(), maxSilence);
     };
-    request.open(call.method, address(call.path, call.query));
+    request.open(call.method, urlOf(call.path, call.query));
     for (const [name, value] of Object.entries({ ...ours, 'Pharos-Progress': '1' })) request.setRequestHeader(name, value);
     const onUpload = ({ loaded, total }: ProgressEvent) => {
       heard();
@@ -209,9 +232,9 @@ function runJob(call: Call, tell: (step: Step) => void): Promise<unknown> {
 }
 
 /** Uploads a file and reports progress to the callback. */
-export async function postFile<T>(path: string, body: FormData, query: Params, tell: (step: Step) => void): Promise<T> {
-  const answer = await renewing(() => runJob({ method: 'POST', path, body, query }, tell));
-  return (answer as { data: T }).data;
+export async function postFile<P extends keyof Routes['POST']>(path: P, body: FormData, query: Params, tell: (step: Step) => void): Promise<Routes['POST'][P]> {
+  const answer = await renewing(() => runJob(proposed({ method: 'POST', path, body, query }), tell));
+  return (answer as { data: Routes['POST'][P] }).data;
 }
 
 async function fetchFile(path: string): Promise<File> {
@@ -226,6 +249,8 @@ async function fetchFile(path: string): Promise<File> {
 /** Downloads a file. Unlike a plain link, it detects errors and prompts for a login when needed. */
 export const getFile = (path: string): Promise<File> => renewing(() => fetchFile(path));
 
-export const put = <T>(path: string, form: Params, more: Partial<Call> = {}) => data<T>({ method: 'PUT', path, form, ...more });
+export const put = <P extends keyof Routes['PUT']>(path: P, form: Params, more: Partial<Call> = {}) =>
+  data<Routes['PUT'][P]>({ method: 'PUT', path, form, ...more });
 
-export const del = <T>(path: string, query: Params, more: Partial<Call> = {}) => data<T>({ method: 'DELETE', path, query, ...more });
+export const del = <P extends keyof Routes['DELETE']>(path: P, query: Params, more: Partial<Call> = {}) =>
+  data<Routes['DELETE'][P]>({ method: 'DELETE', path, query, ...more });

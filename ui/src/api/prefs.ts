@@ -3,7 +3,7 @@ import { get, send } from './http';
 const path = 'v3/console/ext/prefs';
 
 /** Fetches the user's preferences, by key. */
-export const getPrefs = () => get<Record<string, unknown>>(path);
+export const getPrefs = () => get(path);
 
 // The size limit for keepalive requests. Browsers allow only 64 KB for all such requests of a page.
 const brief = 8192; // characters

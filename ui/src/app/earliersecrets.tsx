@@ -1,15 +1,24 @@
 import { useId } from 'react';
-import type { EarlierSecrets, SecretsChoice } from '../api/preview';
+import type { ServiceEarlierSecrets } from '../api/generated';
+import type { SecretsChoice } from '../api/preview';
 import { useT } from '../i18n';
 
 const maxListed = 20;
 
 /** The preselected choice. A current password is unlikely to fit an earlier address or user, so that case has none. */
-export const defaultChoice = (all: EarlierSecrets[]): SecretsChoice | undefined =>
+export const defaultChoice = (all: ServiceEarlierSecrets[]): SecretsChoice | undefined =>
   all.length && !all.some((one) => one.accountChanges || one.cannotKeep) ? 'keep' : undefined;
 
 /** Asks what a restore, an undo or an import does with the secrets that would get an earlier value. */
-export function SecretsQuestion({ all, choice, onChange }: { all: EarlierSecrets[]; choice?: SecretsChoice; onChange: (choice: SecretsChoice) => void }) {
+export function SecretsQuestion({
+  all,
+  choice,
+  onChange,
+}: {
+  all: ServiceEarlierSecrets[];
+  choice?: SecretsChoice;
+  onChange: (choice: SecretsChoice) => void;
+}) {
   const words = useT().preview.earlierSecrets;
   const name = useId();
   const cannotKeep = all.some((one) => one.cannotKeep);

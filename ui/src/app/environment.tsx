@@ -1,5 +1,5 @@
 import { Lock } from 'lucide-react';
-import type { Policy } from '../api/policy';
+import type { SystemPolicyView } from '../api/generated';
 import { useT } from '../i18n';
 import { cx } from '../ui/cx';
 import { useNamespaceName } from './namespace';
@@ -18,7 +18,7 @@ const tints = {
 } as const;
 
 /** A namespace's badge: its color and label, and a lock if it is protected. */
-export function EnvironmentBadge({ policy, name, className }: { policy: Policy; name: string; className?: string }) {
+export function EnvironmentBadge({ policy, name, className }: { policy: SystemPolicyView; name: string; className?: string }) {
   const t = useT();
   if (!policy.color && !policy.label && !policy.protected) return null;
   const tint = policy.color ? cx(tints[policy.color], 'text-(--env-fg)') : 'border border-line-strong text-fg-2';

@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { useEffect } from 'react';
-import { getLeader, leaderKey, type Leadership } from '../api/cluster';
+import { getLeader, leaderKey } from '../api/cluster';
+import type { LiveLeader } from '../api/generated';
 import { createStore } from '../lib/store';
 
 /** Which writes the server currently rejects because the cluster has no leader. */
@@ -9,7 +10,7 @@ export const refused = createStore<Refused>('none');
 
 const every = 15_000; // polling interval in milliseconds, for changes that no event reports
 
-const refusedWith = ({ needed, all, leader }: Leadership): Refused => (!needed || leader ? 'none' : all ? 'all' : 'some');
+const refusedWith = ({ needed, all, leader }: LiveLeader): Refused => (!needed || leader ? 'none' : all ? 'all' : 'some');
 
 /** Tracks whether the cluster has a leader. */
 export function useLeader(): Refused {

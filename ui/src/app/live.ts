@@ -1,6 +1,7 @@
 import type { QueryClient } from '@tanstack/react-query';
+import type { AccountsEventsAt } from '../api/generated';
 import type { Tick } from '../api/overview';
-import { type EventsAt, requireSession } from '../api/session';
+import { requireSession } from '../api/session';
 import { settings } from '../lib/settings';
 import { createStore } from '../lib/store';
 import { createHub, type Link, type Message } from './hub';
@@ -44,7 +45,7 @@ function keysOf(topic: string): string[][] {
 
 // The last known event position: initially from before the page loaded any data, then advanced by each event. If a
 // stream starts at a later position, events were missed.
-let heard: EventsAt | undefined;
+let heard: AccountsEventsAt | undefined;
 
 function greeted({ uiBuild, node, epoch, seq }: Extract<Message, { kind: 'hello' }>, client: QueryClient): void {
   streamNode.set(node);
@@ -114,7 +115,7 @@ export function goSilent(): void {
 }
 
 /** Starts live updates from an event position. After a new login, it restarts them as the new user. */
-export function goLive(client: QueryClient, since: EventsAt): void {
+export function goLive(client: QueryClient, since: AccountsEventsAt): void {
   heard = { ...since };
   if (send) {
     send('restart');

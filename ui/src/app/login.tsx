@@ -4,7 +4,8 @@ import { useEffect, useState, type ReactNode } from 'react';
 import { maxNameLength } from '../api/access';
 import { ApiError } from '../api/errors';
 import { fleetQuery } from '../api/fleet';
-import { changeExpiredPassword, getMe, logIn, setUp, type Me } from '../api/session';
+import type { AccountsIdentity } from '../api/generated';
+import { changeExpiredPassword, getMe, logIn, setUp } from '../api/session';
 import { FormError } from '../form/errors';
 import { CheckField, TextField } from '../form/fields';
 import { useForm } from '../form/form';
@@ -86,7 +87,7 @@ function useCountdown(): [number, (seconds: number) => void] {
 }
 
 /** The single sign-on button, shown above the local login form. In the re-login dialog, it opens a new tab. */
-function SingleSignOn({ beside, onDone }: { beside: boolean; onDone: (me: Me) => void }) {
+function SingleSignOn({ beside, onDone }: { beside: boolean; onDone: (me: AccountsIdentity) => void }) {
   const t = useT();
   const keys = t.errorKeys as Record<string, string>;
   const problem = !beside && Object.hasOwn(keys, outcome) && keys[outcome];
@@ -128,7 +129,7 @@ function ExpiredForm({ username, old, onChanged, onCancel }: { username: string;
 }
 
 /** The username and password form. It is used on the login page, without a name, and in a dialog when a session has expired. */
-export function LoginForm({ name: was, onDone }: { name?: string; onDone: (me: Me) => void }) {
+export function LoginForm({ name: was, onDone }: { name?: string; onDone: (me: AccountsIdentity) => void }) {
   const t = useT();
   const sso = hasProvider();
   const name = was && !ofProvider(was) ? was : '';
@@ -201,7 +202,7 @@ export function LoginForm({ name: was, onDone }: { name?: string; onDone: (me: M
   );
 }
 
-export function LoginPage({ onDone }: { onDone: (me: Me) => void }) {
+export function LoginPage({ onDone }: { onDone: (me: AccountsIdentity) => void }) {
   const t = useT();
   const has = useServer();
   const [first, setFirst] = useState(false);
@@ -261,7 +262,7 @@ function ClosingNotice() {
 }
 
 /** The form that creates the first administrator. */
-export function SetupForm({ onDone }: { onDone: (me: Me) => void }) {
+export function SetupForm({ onDone }: { onDone: (me: AccountsIdentity) => void }) {
   const t = useT();
   const has = useServer();
   const { newPasswordRules } = usePasswordRules();
@@ -324,7 +325,7 @@ export function SetupForm({ onDone }: { onDone: (me: Me) => void }) {
   );
 }
 
-function SetupPage({ onDone }: { onDone: (me: Me) => void }) {
+function SetupPage({ onDone }: { onDone: (me: AccountsIdentity) => void }) {
   const t = useT();
   return (
     <Entrance title={t.login.setup} text={t.login.setupText}>

@@ -2,7 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { useLocation, useParams } from '@tanstack/react-router';
 import { useEffect } from 'react';
 import { listNamespaces, namespacesKey } from '../api/core';
-import type { Namespace } from '../api/types';
+import type { SystemNamespaceView } from '../api/generated';
 import { displayNames, type NameOf } from '../lib/namespaces';
 import { recall, remember } from '../lib/persist';
 import { createStore, useStore } from '../lib/store';
@@ -34,8 +34,8 @@ export function beginWhere(seen: string[]): void {
 
 export const useNamespaces = () => useQuery({ queryKey: namespacesKey, queryFn: listNamespaces, staleTime: 60_000 });
 
-const noNamespaces: Namespace[] = [];
-const lookups = new WeakMap<Namespace[], NameOf>(); // shared, because every row of a list needs the lookup
+const noNamespaces: SystemNamespaceView[] = [];
+const lookups = new WeakMap<SystemNamespaceView[], NameOf>(); // shared, because every row of a list needs the lookup
 
 /** Returns a function that maps namespace IDs to display names. */
 export function useNamespaceNames(): NameOf {

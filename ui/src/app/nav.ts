@@ -1,6 +1,5 @@
 import { Activity, Bell, Boxes, Cable, FileCog, History, KeyRound, Layers, Network, Signpost, Split, type LucideIcon } from 'lucide-react';
-import type { Pending } from '../api/overview';
-import type { Capabilities, Me } from '../api/session';
+import type { AccountsIdentity, ConsoleCapabilities, LivePending } from '../api/generated';
 import type { Dictionary } from '../i18n/dictionary';
 import type { Search } from './query';
 import { may, mayGlobal, ownsSome, seenIn } from './server';
@@ -35,7 +34,7 @@ export interface Entry {
   more: Place[];
 }
 
-function counts(t: Dictionary, pending: Pending | undefined): Record<'firing' | 'waiting', Count | undefined> {
+function counts(t: Dictionary, pending: LivePending | undefined): Record<'firing' | 'waiting', Count | undefined> {
   const { errors = 0, warnings = 0, waiting = 0 } = pending ?? {};
   return {
     firing: errors + warnings ? { n: errors + warnings, level: errors ? 'bad' : 'warn', text: t.nav.firing(errors + warnings) } : undefined,
@@ -44,7 +43,7 @@ function counts(t: Dictionary, pending: Pending | undefined): Record<'firing' | 
 }
 
 /** Returns the filters of the Changes page that the user can access. */
-export function changeFilters(me: Me, has: Capabilities) {
+export function changeFilters(me: AccountsIdentity, has: ConsoleCapabilities) {
   const seen = seenIn(me);
   return {
     all: me.admin || seen.length > 0,
@@ -63,7 +62,13 @@ export interface Destination {
 }
 
 /** Returns the sidebar entries, omitting features that the server lacks and pages that the user cannot access. */
-export function navigation(t: Dictionary, me: Me, has: Capabilities, { ns, selected, everywhere }: Destination, pending?: Pending): Entry[] {
+export function navigation(
+  t: Dictionary,
+  me: AccountsIdentity,
+  has: ConsoleCapabilities,
+  { ns, selected, everywhere }: Destination,
+  pending?: LivePending,
+): Entry[] {
   const at = `/ns/${encodeURIComponent(ns)}`;
   const config = has.modules.config && may(me, ns, 'config', 'r');
   const naming = has.modules.naming && may(me, ns, 'naming', 'r');

@@ -20,7 +20,8 @@ import {
   type LucideIcon,
 } from 'lucide-react';
 import { useEffect, useRef, useState } from 'react';
-import { search, type Found } from '../api/session';
+import type { LiveHit } from '../api/generated';
+import { search } from '../api/session';
 import { useT } from '../i18n';
 import { change, settings } from '../lib/settings';
 import { handed } from '../pages/replace/link';
@@ -45,7 +46,7 @@ interface Option {
   keepsOpen?: boolean;
 }
 
-const icons: Record<Found['kind'], LucideIcon> = {
+const icons: Record<LiveHit['kind'], LucideIcon> = {
   config: FileCog,
   content: FileText,
   service: Boxes,
@@ -56,7 +57,7 @@ const icons: Record<Found['kind'], LucideIcon> = {
   client: Cable,
 };
 
-function place(found: Found): [to: string, search?: Search] {
+function place(found: LiveHit): [to: string, search?: Search] {
   const ns = `/ns/${encodeURIComponent(found.namespaceId)}`;
   const [group, name] = [encodeURIComponent(found.groupName), encodeURIComponent(found.name)];
   switch (found.kind) {
@@ -83,7 +84,7 @@ const maxSnippet = 100;
 const maxQuery = 100; // bytes
 const fitsQuery = (text: string) => new TextEncoder().encode(text).length <= maxQuery;
 
-function snippetOf({ snippet, line }: Found, named: (line: number) => string): string {
+function snippetOf({ snippet, line }: LiveHit, named: (line: number) => string): string {
   if (!snippet || !settings.get().secrets) return snippet;
   return snippet.length > maxSnippet ? named(line) : withoutSecrets(snippet);
 }
@@ -145,7 +146,7 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
       run: go(one.to, one.search),
       far,
     }));
-  const things = (section: string, items: Found[]): Option[] =>
+  const things = (section: string, items: LiveHit[]): Option[] =>
     items.map((found, i) => {
       const addressed = found.kind === 'instance' || found.kind === 'client';
       const detail = addressed ? found.name : found.kind === 'deleted' ? t.palette.deleted : snippetOf(found, t.secrets.line) || found.detail;

@@ -1,7 +1,8 @@
 import { useQueries } from '@tanstack/react-query';
 import { createElement, useEffect, useRef, useState, type ReactNode } from 'react';
 import { ApiError } from '../api/errors';
-import { dryRun, perform, type Preview, type SecretsChoice, type Write } from '../api/preview';
+import type { ServicePreview } from '../api/generated';
+import { dryRun, perform, type SecretsChoice, type Write } from '../api/preview';
 import type { Form } from '../form/form';
 import { useT } from '../i18n';
 import { errorText } from '../i18n/errors';
@@ -15,7 +16,7 @@ import { hasInvalidSyntax, useSyntaxGate, withEditorCheck } from './syntax';
 
 export interface Previews {
   /** One preview for each write. While loading, these are the previews of the previous input. */
-  data: Preview[] | undefined;
+  data: ServicePreview[] | undefined;
   error: unknown;
   loading: boolean;
   /** The reason why the writes cannot be confirmed. It is false only if data describes the current input. */
@@ -61,7 +62,7 @@ export function usePreviews(writes: Write[]): Previews {
   const results = kept.length ? kept : plain;
   const loading = settled !== wanted || [...plain, ...kept].some((one) => one.isPending || one.isFetching);
   const error = loading ? undefined : [...plain, ...kept].find((one) => one.error)?.error;
-  const shown = useRef<Preview[]>(undefined);
+  const shown = useRef<ServicePreview[]>(undefined);
   if (!loading) shown.current = wanted && !error ? results.map((one) => one.data!) : undefined;
   const data = shown.current;
   const syntax = useSyntaxGate(data?.some(hasInvalidSyntax) ?? false);

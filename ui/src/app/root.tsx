@@ -3,8 +3,9 @@ import { RouterProvider } from '@tanstack/react-router';
 import { Tooltip } from 'radix-ui';
 import { lazy, Suspense, useEffect, useState } from 'react';
 import { ApiError } from '../api/errors';
+import type { AccountsIdentity } from '../api/generated';
 import { onCutOff, onExpired } from '../api/http';
-import { getCapabilities, getMe, type Me } from '../api/session';
+import { getCapabilities, getMe } from '../api/session';
 import { useT } from '../i18n';
 import { useStore } from '../lib/store';
 import { Dialog } from '../ui/dialog';
@@ -19,7 +20,7 @@ import { beginWhere } from './namespace';
 import { caller, leaving, seenIn, server } from './server';
 import { announceLogin } from './sso';
 
-async function whoIsIt(): Promise<Me | undefined> {
+async function whoIsIt(): Promise<AccountsIdentity | undefined> {
   try {
     return await getMe();
   } catch (error) {
@@ -36,7 +37,7 @@ async function findOut(): Promise<void> {
   if (me) announceLogin();
 }
 
-function enter(me: Me): void {
+function enter(me: AccountsIdentity): void {
   beginWhere(seenIn(me));
   caller.set(me);
   client.clear();
@@ -56,7 +57,7 @@ function Renewal() {
   }, []);
   useEffect(reportActivity, []);
   if (!done.length) return null;
-  const finish = (user: Me) => {
+  const finish = (user: AccountsIdentity) => {
     // With authorization off, only the credential endpoints use the session. For all others, the user remains
     // unauthenticated.
     const next = user.loginRequired ? user : (me ?? user);

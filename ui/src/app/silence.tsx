@@ -1,7 +1,8 @@
 import { useQueryClient } from '@tanstack/react-query';
 import { Unplug } from 'lucide-react';
 import { useEffect, useState } from 'react';
-import { leaderKey, type Leadership } from '../api/cluster';
+import { leaderKey } from '../api/cluster';
+import type { LiveLeader } from '../api/generated';
 import { address } from '../api/http';
 import { useT } from '../i18n';
 import { useStore } from '../lib/store';
@@ -62,7 +63,7 @@ function at(node: string, self: string): string {
 export function Silence() {
   const t = useT();
   const since = useSilence();
-  const { self = '', others = [] } = useQueryClient().getQueryData<Leadership>(leaderKey) ?? {};
+  const { self = '', others = [] } = useQueryClient().getQueryData<LiveLeader>(leaderKey) ?? {};
   if (!since) return null;
   return (
     <div role="alert">

@@ -2,7 +2,7 @@ import { Link, useLocation, useNavigate } from '@tanstack/react-router';
 import { Check, ChevronsUpDown, Layers, Star } from 'lucide-react';
 import { Popover } from 'radix-ui';
 import { useState, type KeyboardEvent } from 'react';
-import type { Namespace } from '../api/types';
+import type { SystemNamespaceView } from '../api/generated';
 import { useT } from '../i18n';
 import { recall } from '../lib/persist';
 import { useStore } from '../lib/store';
@@ -17,7 +17,7 @@ import { extent, isList, pinned, useScope, type Extent } from './scope';
 
 const shown = 200; // maximum number of listed namespaces; typing finds the rest
 
-function arrange(all: Namespace[], starred: string[], typed: string): Namespace[] {
+function arrange(all: SystemNamespaceView[], starred: string[], typed: string): SystemNamespaceView[] {
   const recent = recall<string[]>('ns.recent', []);
   const rank = (id: string) => (starred.includes(id) ? 0 : recent.includes(id) ? 1 + recent.indexOf(id) : id === 'public' ? 10 : 11);
   const wanted = typed.trim().toLowerCase();

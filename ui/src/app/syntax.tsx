@@ -1,6 +1,6 @@
 import { useState } from 'react';
 import { maskToken } from '../api/config';
-import type { Effect, Preview } from '../api/preview';
+import type { ServiceEffect, ServicePreview } from '../api/generated';
 import { useT } from '../i18n';
 import type { Dictionary } from '../i18n/dictionary';
 import { check, lintLimit } from '../lib/lint/check';
@@ -8,12 +8,12 @@ import { Checkbox } from '../ui/choice';
 
 const key = 'invalid_syntax';
 
-const isInvalid = (effect: Effect) => Boolean(effect.warnings?.some((warning) => warning.key === key));
+const isInvalid = (effect: ServiceEffect) => Boolean(effect.warnings?.some((warning) => warning.key === key));
 
-export const hasInvalidSyntax = (preview: Preview) => preview.effects.some(isInvalid);
+export const hasInvalidSyntax = (preview: ServicePreview) => preview.effects.some(isInvalid);
 
 /** Adds the errors that only the editor finds, such as two XML roots, to the server's syntax warnings. For YAML, the server decides. */
-export async function withEditorCheck(t: Dictionary, preview: Preview): Promise<Preview> {
+export async function withEditorCheck(t: Dictionary, preview: ServicePreview): Promise<ServicePreview> {
   for (const effect of preview.effects) {
     const { kind, name, before, after, type = '' } = effect;
     if (kind !== 'config' || !after || after === before || isInvalid(effect)) continue;

@@ -1,4 +1,4 @@
-import type { Effect } from '../api/preview';
+import type { ServiceEffect } from '../api/generated';
 
 export const kinds = ['share', 'count', 'label', 'zone', 'address'] as const;
 
@@ -56,7 +56,7 @@ export function faultOf(audience: Audience): Kind | undefined {
 export const steps = [1, 5, 10, 25, 50, 100];
 
 /** Reports whether a write sends a failing config version to more clients, now or in the later stages of an automatic rollout. */
-export function spreadsFailure(effects: Effect[] = [], automatic = false): boolean {
+export function spreadsFailure(effects: ServiceEffect[] = [], automatic = false): boolean {
   const shareOf = (list: string) => Number(audienceOf(list.split(',')).share ?? 0);
   return effects.some(
     ({ kind, name, action, warnings, attributes = [], traffic = [] }) =>

@@ -1,7 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import { applicationQuery, type Application, type PasswordState } from '../../api/applications';
+import { applicationQuery } from '../../api/applications';
 import { ApiError } from '../../api/errors';
+import type { AuthApplication, AuthPasswordState } from '../../api/generated';
 import type { Dictionary } from '../../i18n/dictionary';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
@@ -17,9 +18,10 @@ import { lineOf, PermissionText } from './scope';
 export type Action = keyof Dictionary['applications']['actions'];
 
 /** Returns the actions that an application allows in its current state, except its deletion. */
-export const actionsOf = ({ current, previous }: Application): Action[] => (previous ? ['edit', 'cancel', 'finish'] : current ? ['edit', 'rotate'] : ['edit']);
+export const actionsOf = ({ current, previous }: AuthApplication): Action[] =>
+  previous ? ['edit', 'cancel', 'finish'] : current ? ['edit', 'rotate'] : ['edit'];
 
-export function ApplicationBadges({ application }: { application: Application }) {
+export function ApplicationBadges({ application }: { application: AuthApplication }) {
   const t = useT();
   return (
     <>
@@ -34,7 +36,7 @@ export function Permissions({
   limit = Infinity,
   unused,
 }: {
-  application: Application;
+  application: AuthApplication;
   limit?: number;
   unused?: Set<string>;
 }) {
@@ -59,7 +61,7 @@ export function Permissions({
   );
 }
 
-function Password({ title, state }: { title: string; state: PasswordState }) {
+function Password({ title, state }: { title: string; state: AuthPasswordState }) {
   const words = useT().applications;
   return (
     <section aria-label={title} className="flex flex-col gap-2 rounded-lg border border-line p-3">
@@ -85,7 +87,7 @@ interface Props {
   name: string;
   /** The reason why the user cannot change applications. */
   why: string | false;
-  onAction: (action: Action, application: Application) => void;
+  onAction: (action: Action, application: AuthApplication) => void;
   onClose: () => void;
 }
 

@@ -1,8 +1,9 @@
 import { useNavigate } from '@tanstack/react-router';
 import { useState } from 'react';
 import { accessKeys, maxNameLength } from '../../api/access';
-import { adoptToken, adoptUser, applicationQuery, createApplication, setPermissions, type Application, type ApplicationChange } from '../../api/applications';
-import { tokenKey, type Token } from '../../api/tokens';
+import { adoptToken, adoptUser, applicationQuery, createApplication, setPermissions } from '../../api/applications';
+import type { AccountsApplicationChange, AccountsTokenView, AuthApplication } from '../../api/generated';
+import { tokenKey } from '../../api/tokens';
 import { useNamespace } from '../../app/namespace';
 import { UserInput } from '../../app/references';
 import { useMe, useServer } from '../../app/server';
@@ -29,7 +30,7 @@ interface Props {
   /** The user that becomes the application. */
   user?: string;
   /** The token that becomes the application. */
-  token?: Token;
+  token?: AccountsTokenView;
   onClose: () => void;
 }
 
@@ -41,7 +42,7 @@ export function ApplicationForm({ user, token, onClose }: Props) {
   const navigate = useNavigate();
   const { modules } = useServer();
   const tokens = useValidTokens() ?? [];
-  const [created, setCreated] = useState<ApplicationChange & { name: string }>();
+  const [created, setCreated] = useState<AccountsApplicationChange & { name: string }>();
   const tokenOf = (key: string) => token ?? tokens.find((one) => tokenKey(one) === key);
   const nameRule = (source: string, name: string) => {
     if (source === 'user') return name ? name === me.username && words.notYourself : t.access.nameMissing;
@@ -126,13 +127,13 @@ export function ApplicationForm({ user, token, onClose }: Props) {
 }
 
 /** Edits the permissions of an application's own role. */
-export function PermissionsForm({ application, onClose }: { application: Application; onClose: () => void }) {
+export function PermissionsForm({ application, onClose }: { application: AuthApplication; onClose: () => void }) {
   const t = useT();
   const words = t.applications;
   const { name } = application;
   const [ns] = useState(useNamespace());
   const [warnings, setWarnings] = useState<string[]>();
-  const valuesOf = ({ permissions }: Application) => ({ ...emptyScope(ns), kept: toSet(permissions.map(lineOf)) });
+  const valuesOf = ({ permissions }: AuthApplication) => ({ ...emptyScope(ns), kept: toSet(permissions.map(lineOf)) });
   const form = useForm({
     initial: valuesOf(application),
     edit: editing('application-permissions', applicationQuery(name).queryFn, valuesOf),

@@ -1,7 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { Bot, Ellipsis, Plus } from 'lucide-react';
 import { useState } from 'react';
-import { applicationsQuery, type Application } from '../../api/applications';
+import { applicationsQuery } from '../../api/applications';
+import type { AuthApplication } from '../../api/generated';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { mayGlobal, useMe } from '../../app/server';
 import { useT } from '../../i18n';
@@ -24,7 +25,7 @@ const permissionsPerRow = 3;
 
 interface Chosen {
   action: Action | 'delete';
-  application: Application;
+  application: AuthApplication;
 }
 
 function ActionDialog({ action, application, onClose }: Chosen & { onClose: () => void }) {
@@ -35,7 +36,7 @@ function ActionDialog({ action, application, onClose }: Chosen & { onClose: () =
   return <EndRotation name={name} end={action} onClose={onClose} />;
 }
 
-function LastUse({ application: { current, previous } }: { application: Application }) {
+function LastUse({ application: { current, previous } }: { application: AuthApplication }) {
   const words = useT().tokens;
   const at = Math.max(current?.lastUsed ?? 0, previous?.lastUsed ?? 0);
   return at || !current ? <Time at={at} /> : words.never; // the uses of an LDAP password are not recorded
@@ -52,9 +53,9 @@ export function ApplicationsTab() {
   const query = useQuery({ ...applicationsQuery, refetchInterval: 30_000 });
   const why = !mayGlobal(useMe(), 'users', 'w') && t.errors.forbidden;
   const wanted = (search.q ?? '').toLowerCase();
-  const matches = ({ name, roles, permissions }: Application) =>
+  const matches = ({ name, roles, permissions }: AuthApplication) =>
     [name, ...roles, ...permissions.map(({ resource }) => resource)].some((text) => text.toLowerCase().includes(wanted));
-  const columns: Column<Application>[] = [
+  const columns: Column<AuthApplication>[] = [
     {
       key: 'name',
       title: t.common.name,

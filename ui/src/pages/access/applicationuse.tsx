@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { accessKeys } from '../../api/access';
-import { addPermission, applicationUseQuery, type Need } from '../../api/applications';
+import { addPermission, applicationUseQuery } from '../../api/applications';
+import type { AuthNeed } from '../../api/generated';
 import { useAction } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
@@ -14,7 +15,7 @@ const refetchInterval = 10_000;
 /** Returns what an application has used, and which of its permissions it has not. */
 export const useApplicationUse = (name: string) => useQuery({ ...applicationUseQuery(name), refetchInterval, staleTime: 0 });
 
-function NeedRow({ name, need, why }: { name: string; need: Need; why: string | false }) {
+function NeedRow({ name, need, why }: { name: string; need: AuthNeed; why: string | false }) {
   const words = useT().applications.uses;
   const line = lineOf(need);
   const grant = useAction({ run: () => addPermission(name, need), done: words.granted(line), stale: [accessKeys.all] });
@@ -36,7 +37,7 @@ function NeedRow({ name, need, why }: { name: string; need: Need; why: string | 
   );
 }
 
-function Needs({ title, needs, ...row }: { title: string; needs: Need[]; name: string; why: string | false }) {
+function Needs({ title, needs, ...row }: { title: string; needs: AuthNeed[]; name: string; why: string | false }) {
   return (
     <section aria-label={title}>
       <h3 className="text-sm font-medium">{title}</h3>

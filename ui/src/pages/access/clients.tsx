@@ -1,7 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
-import { applicationQuery, type PasswordClient } from '../../api/applications';
+import { applicationQuery } from '../../api/applications';
 import { ApiError } from '../../api/errors';
+import type { AuthPasswordClient } from '../../api/generated';
 import { useT } from '../../i18n';
 import { agentName } from '../../lib/agent';
 import { Checkbox } from '../../ui/choice';
@@ -13,7 +14,7 @@ import { Time } from '../../ui/time';
 const firstShown = 5;
 
 /** Lists the clients of a password. With states, it marks those that are running. */
-export function ClientList({ clients, states }: { clients: PasswordClient[]; states?: boolean }) {
+export function ClientList({ clients, states }: { clients: AuthPasswordClient[]; states?: boolean }) {
   const words = useT().applications;
   const [expanded, setExpanded] = useState(false);
   const shown = expanded ? clients : clients.slice(0, firstShown);

@@ -1,7 +1,7 @@
 import { useState } from 'react';
 import { accessKeys, deleteUser, type TokenChoice } from '../../api/access';
 import { ApiError } from '../../api/errors';
-import type { UserRow } from '../../api/types';
+import type { AccountsUserView } from '../../api/generated';
 import { useAction } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { Checkbox } from '../../ui/choice';
@@ -12,7 +12,7 @@ import { useTokenNames } from './validtokens';
 
 interface Props {
   name: string;
-  groups?: UserRow['groups'];
+  groups?: AccountsUserView['groups'];
   isApplication: boolean;
   onClose: () => void;
 }

@@ -2,9 +2,9 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { ShieldCheck, ShieldX } from 'lucide-react';
 import { useState } from 'react';
-import { explain, type Explanation } from '../../api/session';
+import type { AccountsUserView } from '../../api/generated';
+import { explain } from '../../api/session';
 import { teamsQuery } from '../../api/teams';
-import type { UserRow } from '../../api/types';
 import { NamespaceSelect, ServiceInput } from '../../app/references';
 import { FormError } from '../../form/errors';
 import { FormField, SelectField } from '../../form/fields';
@@ -21,6 +21,8 @@ import { Loaded } from '../../ui/states';
 import { ApplicationLink } from './applicationlink';
 import { Sentences } from './teamsentences';
 import { LastLogin, useLoginReport } from './login';
+
+type Explanation = Awaited<ReturnType<typeof explain>>;
 
 function Answer({ said }: { said: Explanation }) {
   const t = useT();
@@ -120,7 +122,7 @@ function Check({ user }: { user: string }) {
 interface RightsProps {
   user: string;
   /** For an external user, the data from LDAP or the identity provider. */
-  row: UserRow | undefined;
+  row: AccountsUserView | undefined;
   isApplication: boolean;
   onClose: () => void;
 }

@@ -1,5 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
-import { type ClaimSource, type GroupClaim, type LoginReport, loginReportQuery } from '../../api/access';
+import { type ClaimSource, loginReportQuery } from '../../api/access';
+import type { AuthGroupClaim, AuthLoginReport } from '../../api/generated';
 import { useT } from '../../i18n';
 import { Facts } from '../../ui/page';
 import { Loaded } from '../../ui/states';
@@ -13,7 +14,7 @@ export function useLoginReport(user: string, groups: string[] | undefined) {
   return useQuery({ ...loginReportQuery(user), enabled: user.startsWith('OIDC_') && groups !== undefined });
 }
 
-function ClaimValues({ claim, adminRole }: { claim: GroupClaim; adminRole: string }) {
+function ClaimValues({ claim, adminRole }: { claim: AuthGroupClaim; adminRole: string }) {
   const words = useT().access.login;
   return (
     <div className="flex flex-col gap-0.5">
@@ -31,7 +32,7 @@ function ClaimValues({ claim, adminRole }: { claim: GroupClaim; adminRole: strin
   );
 }
 
-function Report({ report }: { report: LoginReport }) {
+function Report({ report }: { report: AuthLoginReport }) {
   const t = useT();
   const words = t.access.login;
   const { login } = report;

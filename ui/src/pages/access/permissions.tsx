@@ -2,7 +2,7 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { KeyRound, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { accessKeys, countUsersOf, grant, listPermissions, revoke } from '../../api/access';
-import type { PermissionRow } from '../../api/types';
+import type { AccountsGrantView } from '../../api/generated';
 import { useAction } from '../../app/mutate';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { NamespaceSelect, ServiceInput, TeamInput } from '../../app/references';
@@ -124,13 +124,13 @@ export function PermissionsTab() {
   const { page, size } = usePaging();
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined, page: undefined }));
   const [granting, setGranting] = useState(false);
-  const [taking, setTaking] = useState<PermissionRow>();
+  const [taking, setTaking] = useState<AccountsGrantView>();
   const query = useQuery({
     queryKey: accessKeys.permissions(search.q ?? '', page, size),
     queryFn: () => listPermissions(search.q ?? '', page, size),
     placeholderData: keepPreviousData,
   });
-  const take = useAction({ run: (row: PermissionRow) => revoke(row), done: t.common.saved, stale: [accessKeys.all], then: () => setTaking(undefined) });
+  const take = useAction({ run: (row: AccountsGrantView) => revoke(row), done: t.common.saved, stale: [accessKeys.all], then: () => setTaking(undefined) });
   const why = !mayGlobal(me, 'permissions', 'w') && t.errors.forbidden;
   return (
     <Card flush>

@@ -1,7 +1,8 @@
 import { useState } from 'react';
 import { accessKeys } from '../../api/access';
 import { ApiError } from '../../api/errors';
-import { changeLoginPolicy, type LoginAccount, type LoginPolicy, type LoginRules, loginPolicyQuery, unlockUser } from '../../api/loginpolicy';
+import type { AuthLoginAccount, AuthLoginPolicy, PolicyRules } from '../../api/generated';
+import { changeLoginPolicy, loginPolicyQuery, unlockUser } from '../../api/loginpolicy';
 import { getCapabilities } from '../../api/session';
 import { client } from '../../app/client';
 import { useAction } from '../../app/mutate';
@@ -29,7 +30,7 @@ const fields = [
   ['idleSeconds', 60, 1440],
 ] as const;
 
-function valuesOf({ rules, accounts }: LoginPolicy) {
+function valuesOf({ rules, accounts }: AuthLoginPolicy) {
   const numbers = Object.fromEntries(fields.map(([key, unit]) => [key, String(Number((rules[key] / unit).toFixed(4)) || '')]));
   return {
     ...(numbers as Record<(typeof fields)[number][0], string>),
@@ -42,16 +43,16 @@ function valuesOf({ rules, accounts }: LoginPolicy) {
 
 type Values = ReturnType<typeof valuesOf>;
 
-function rulesOf({ types: _types, newAdmin: _newAdmin, ...changed }: Partial<Values>): Partial<LoginRules> {
+function rulesOf({ types: _types, newAdmin: _newAdmin, ...changed }: Partial<Values>): Partial<PolicyRules> {
   const numbers = fields.filter(([key]) => key in changed).map(([key, unit]) => [key, Number(changed[key]) * unit]);
   return { ...changed, ...Object.fromEntries(numbers) };
 }
 
 interface Options {
-  policy: LoginPolicy;
+  policy: AuthLoginPolicy;
   /** The accounts whose type the form edits. */
-  accounts: LoginAccount[];
-  edit: Editing<Values, LoginPolicy>;
+  accounts: AuthLoginAccount[];
+  edit: Editing<Values, AuthLoginPolicy>;
   rules?: (values: Values) => Problems<Values>;
   onClose: () => void;
 }
@@ -113,7 +114,7 @@ function usePolicyForm({ policy, accounts, edit, rules, onClose }: Options) {
   return { form, inputs };
 }
 
-export function PolicyDialog({ policy, onClose }: { policy: LoginPolicy; onClose: () => void }) {
+export function PolicyDialog({ policy, onClose }: { policy: AuthLoginPolicy; onClose: () => void }) {
   const t = useT();
   const words = t.loginPolicy;
   const { auth } = useServer();
@@ -156,7 +157,7 @@ export function PolicyDialog({ policy, onClose }: { policy: LoginPolicy; onClose
   );
 }
 
-export function AccountTypeDialog({ policy, account, onClose }: { policy: LoginPolicy; account: LoginAccount; onClose: () => void }) {
+export function AccountTypeDialog({ policy, account, onClose }: { policy: AuthLoginPolicy; account: AuthLoginAccount; onClose: () => void }) {
   const t = useT();
   const { form, inputs } = usePolicyForm({ policy, accounts: [account], edit: editing('account-type', loginPolicyQuery.queryFn, valuesOf), onClose });
   return (
@@ -166,14 +167,14 @@ export function AccountTypeDialog({ policy, account, onClose }: { policy: LoginP
   );
 }
 
-export function AccountBadge({ account, now }: { account: LoginAccount; now: number }) {
+export function AccountBadge({ account, now }: { account: AuthLoginAccount; now: number }) {
   const words = useT().loginPolicy;
   if (account.type === 'application') return <Badge level="info">{words.application}</Badge>;
   return account.passwordExpires && account.passwordExpires <= now ? <Badge level="warn">{words.expired}</Badge> : null;
 }
 
 /** Lists the locked accounts. They have their own list because the user table lacks some LDAP users. */
-export function LockedAccounts({ accounts, why }: { accounts: LoginAccount[]; why: string | false }) {
+export function LockedAccounts({ accounts, why }: { accounts: AuthLoginAccount[]; why: string | false }) {
   const words = useT().loginPolicy;
   const unlock = useAction({ run: (name: string) => unlockUser(name), done: (_, name) => words.unlocked(name), stale: [accessKeys.all] });
   const locked = accounts.filter((account) => account.lockedUntil);

@@ -3,8 +3,8 @@ import { Link } from '@tanstack/react-router';
 import { Plus, Shield, Unlink } from 'lucide-react';
 import { useState } from 'react';
 import { accessKeys, adminRole, bindRole, listRoles, maxNameLength, unbindRole } from '../../api/access';
+import type { AccountsRoleView } from '../../api/generated';
 import { isOutside } from '../../api/teams';
-import type { RoleRow } from '../../api/types';
 import { useAction } from '../../app/mutate';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { TeamInput, UserInput, useUserNames } from '../../app/references';
@@ -62,7 +62,7 @@ function BindForm({ onClose }: { onClose: () => void }) {
   );
 }
 
-function Unbind({ row: { role, username }, onClose }: { row: RoleRow; onClose: () => void }) {
+function Unbind({ row: { role, username }, onClose }: { row: AccountsRoleView; onClose: () => void }) {
   const t = useT();
   const resigns = useMe().username === username && role === adminRole;
   const unbind = useAction({
@@ -88,7 +88,7 @@ export function RolesTab() {
   const [user, setUser] = useTyped(search.q ?? '', (value) => change({ q: value || undefined, page: undefined }));
   const [role, setRole] = useTyped(search.role ?? '', (value) => change({ role: value || undefined, page: undefined }));
   const [binding, setBinding] = useState(false);
-  const [leaving, setLeaving] = useState<RoleRow>();
+  const [leaving, setLeaving] = useState<AccountsRoleView>();
   const query = useQuery({
     queryKey: accessKeys.roles(search.q ?? '', search.role ?? '', page, size),
     queryFn: () => listRoles(search.q ?? '', search.role ?? '', page, size),

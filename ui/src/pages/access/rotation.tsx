@@ -59,7 +59,7 @@ export function Rotate({ name, onClose }: Props) {
   const rotate = useAction({
     run: () => rotatePassword(name),
     stale: [accessKeys.all],
-    then: (result) => setPassword(result.password),
+    then: (result) => setPassword(result.password ?? ''),
     fail: () => {
       void client.invalidateQueries({ queryKey: accessKeys.all }); // a rotation may have started nevertheless
       return false;

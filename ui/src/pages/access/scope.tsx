@@ -1,4 +1,4 @@
-import type { Permission } from '../../api/tokens';
+import type { AuthPermission } from '../../api/generated';
 import { NamespaceSelect } from '../../app/references';
 import { FormField, SelectField } from '../../form/fields';
 import type { Form } from '../../form/form';
@@ -26,9 +26,9 @@ export function linesOf({ ns, configs, services, mcp, further }: Scope): string[
   return [...chosen, ...further.split('\n').map((line) => line.trim())].filter(Boolean);
 }
 
-export const lineOf = ({ resource, action }: Permission) => `${resource}=${action}`;
+export const lineOf = ({ resource, action }: AuthPermission) => `${resource}=${action}`;
 
-export function permissionOf(line: string): Permission {
+export function permissionOf(line: string): AuthPermission {
   const at = line.lastIndexOf('=');
   return { resource: line.slice(0, at), action: line.slice(at + 1) };
 }
@@ -59,7 +59,7 @@ export function ScopeFields({ form, servicesHint }: { form: Form<Scope>; service
   );
 }
 
-export function PermissionText({ permission: { resource, action } }: { permission: Permission }) {
+export function PermissionText({ permission: { resource, action } }: { permission: AuthPermission }) {
   const t = useT();
   return (
     <span className="wrap-anywhere">

@@ -1,7 +1,8 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { LogOut, MonitorSmartphone, UserX } from 'lucide-react';
 import { useState } from 'react';
-import { endSession, endSessions, listSessions, sessionsKeys, type SessionRow } from '../../api/sessions';
+import type { AccountsSessionLine } from '../../api/generated';
+import { endSession, endSessions, listSessions, sessionsKeys } from '../../api/sessions';
 import { useAction } from '../../app/mutate';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { mayGlobal, useMe } from '../../app/server';
@@ -19,7 +20,7 @@ import { Partial } from '../configs/listenerstab';
 import { RemainingTokens } from './validtokens';
 
 /** The sessions to revoke: a single session, or all sessions of a user except the current one. */
-type Ending = { one: SessionRow } | { all: string };
+type Ending = { one: AccountsSessionLine } | { all: string };
 
 function EndDialog({ ending, onClose }: { ending: Ending; onClose: () => void }) {
   const t = useT();
@@ -56,7 +57,7 @@ export function SessionsTab() {
     refetchInterval: 30_000,
   });
   const others = mayGlobal(me, 'users', 'r');
-  const may = (row: SessionRow) => row.username === me.username || mayGlobal(me, 'users', 'w');
+  const may = (row: AccountsSessionLine) => row.username === me.username || mayGlobal(me, 'users', 'w');
   return (
     <Card flush>
       <div className="flex flex-wrap items-center justify-between gap-2 gutter border-b border-line py-3">

@@ -3,8 +3,9 @@ import { X } from 'lucide-react';
 import { useRef } from 'react';
 import { accessKeys, maxNameLength } from '../../api/access';
 import { namespacesKey } from '../../api/core';
+import type { TeamRights, TeamTeam } from '../../api/generated';
 import { alarmsKey, receiversQuery } from '../../api/reliability';
-import { isOutside, saveTeam, teamsQuery, userNamesQuery, type Level, type Rights, type Team, type TeamChange } from '../../api/teams';
+import { isOutside, saveTeam, teamsQuery, userNamesQuery, type Level, type TeamChange } from '../../api/teams';
 import { useNamespaceNames, useNamespaces } from '../../app/namespace';
 import { usePasswordRules } from '../../app/password';
 import { useAddress } from '../../app/query';
@@ -26,16 +27,16 @@ import { keysOf, toSet, valueAt, without } from './pairs';
 import { Adder, LevelOptions, Part } from './teamparts';
 import { listed, Sentences, useTeamTitles } from './teamsentences';
 
-const blank: Team = { name: '', admin: false, members: [], rights: [], other: [], receivers: [], mayStaff: true };
+const blank: TeamTeam = { name: '', admin: false, members: [], rights: [], other: [], receivers: [], mayStaff: true };
 
 // The form holds each kind of access separately, by namespace, so that concurrent changes to different kinds are merged.
-const accessOf = (rights: Rights[]) => ({
+const accessOf = (rights: TeamRights[]) => ({
   config: rights.map((one) => ({ key: one.namespaceId, value: one.config as string })),
   naming: rights.map((one) => ({ key: one.namespaceId, value: one.naming as string })),
   owner: toSet(rights.filter((one) => one.owner).map((one) => one.namespaceId)),
 });
 
-const valuesOf = (team: Team) => ({
+const valuesOf = (team: TeamTeam) => ({
   name: team.name,
   members: toSet(team.members),
   ...accessOf(team.rights),
@@ -57,7 +58,7 @@ const teamOf = ({ members, receivers, config, naming, owner }: Values) => ({
   members: keysOf(members),
   receivers: keysOf(receivers),
   rights: [...new Set(keysOf([...config, ...naming, ...owner]))].map(
-    (ns): Rights => ({
+    (ns): TeamRights => ({
       namespaceId: ns,
       config: (valueAt(config, ns) ?? '') as Level,
       naming: (valueAt(naming, ns) ?? '') as Level,
@@ -70,7 +71,7 @@ type Edited = ReturnType<typeof teamOf>;
 
 const findTeam = async (name: string) => (await teamsQuery.queryFn()).find((one) => one.name === name);
 
-async function readTeam(name: string): Promise<Team> {
+async function readTeam(name: string): Promise<TeamTeam> {
   const found = await findTeam(name);
   if (!found) throw new Error(texts().errors.missing);
   return found;
@@ -87,7 +88,7 @@ const receiverOf = ({ type, secretUrl, secret }: Values) => ({
 
 /** Returns only the differences, so that concurrent changes by other users are preserved. */
 function difference(was: Edited, now: Edited): Omit<TeamChange, 'passwords' | 'newNamespaces'> {
-  const of = (team: Edited, id: string): Rights => team.rights.find((one) => one.namespaceId === id) ?? { namespaceId: id, config: '', naming: '' };
+  const of = (team: Edited, id: string): TeamRights => team.rights.find((one) => one.namespaceId === id) ?? { namespaceId: id, config: '', naming: '' };
   const ids = [...new Set([...was.rights, ...now.rights].map((one) => one.namespaceId))];
   return {
     join: without(now.members, was.members),
@@ -100,7 +101,7 @@ function difference(was: Edited, now: Edited): Omit<TeamChange, 'passwords' | 'n
   };
 }
 
-function RightsRow({ rights, title, isNew, onChange }: { rights: Rights; title: string; isNew: boolean; onChange: (next?: Rights) => void }) {
+function RightsRow({ rights, title, isNew, onChange }: { rights: TeamRights; title: string; isNew: boolean; onChange: (next?: TeamRights) => void }) {
   const t = useT();
   const words = t.teams;
   const level = (kind: 'config' | 'naming', label: string) => (
@@ -137,7 +138,7 @@ function RightsRow({ rights, title, isNew, onChange }: { rights: Rights; title: 
 }
 
 /** Edits a team's members, permissions and receivers, and describes the result in sentences. */
-export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) {
+export function TeamForm({ old, onClose }: { old?: TeamTeam; onClose: () => void }) {
   const t = useT();
   const words = t.teams;
   const { hint } = usePasswordRules();
@@ -159,7 +160,7 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
   const named = (text: string) => namespaces?.filter((one) => one.namespaceShowName === text) ?? [];
   const placeOf = (text: string) => (!known(text) && named(text).length === 1 ? named(text)[0]!.namespace : text);
   const newUsersIn = (members: string[]) => without(members, was.members).filter((user) => users && !users.includes(user) && !isOutside(user));
-  const newNamespacesIn = (rights: Rights[]) =>
+  const newNamespacesIn = (rights: TeamRights[]) =>
     rights.filter((one) => namespaces && !known(one.namespaceId) && (one.config || one.naming)).map((one) => one.namespaceId);
   const prefixRule = (name: string) => !me.admin && !prefixes.some((prefix) => name.startsWith(prefix)) && words.prefixed(prefixes[0] ?? '');
   const nameRule = (name: string) => {
@@ -214,7 +215,7 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
   const orphans = change.untell.filter((one) => receivers.find((receiver) => receiver.name === one)?.teams?.every((other) => other === name));
   const general = receivers.filter((one) => !one.teams).map((one) => one.name);
   const told = [...new Set([...team.receivers, ...(adding ? [name || '…'] : [])])];
-  const setRights = (rights: Rights[]) => {
+  const setRights = (rights: TeamRights[]) => {
     const access = accessOf(rights);
     for (const kind of ['config', 'naming', 'owner'] as const) form.set(kind, access[kind]);
   };

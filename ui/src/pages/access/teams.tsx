@@ -2,7 +2,8 @@ import { useQuery } from '@tanstack/react-query';
 import { Pencil, Plus, Trash2, Users } from 'lucide-react';
 import { useState } from 'react';
 import { accessKeys } from '../../api/access';
-import { deleteTeam, teamsQuery, type Team } from '../../api/teams';
+import type { TeamTeam } from '../../api/generated';
+import { deleteTeam, teamsQuery } from '../../api/teams';
 import { useAction } from '../../app/mutate';
 import { useNamespaces } from '../../app/namespace';
 import { useAddress, usePaging, useTyped } from '../../app/query';
@@ -19,7 +20,7 @@ import { SetUpApproval } from '../namespaces/setup';
 import { TeamForm } from './teamform';
 import { listed, Sentences, useTeamTitles } from './teamsentences';
 
-function DeleteTeam({ team: { name, members }, title, onClose }: { team: Team; title: string; onClose: () => void }) {
+function DeleteTeam({ team: { name, members }, title, onClose }: { team: TeamTeam; title: string; onClose: () => void }) {
   const t = useT();
   const remove = useAction({ run: () => deleteTeam(name), done: t.teams.removed(title), stale: [accessKeys.all], then: onClose });
   return (
@@ -29,7 +30,7 @@ function DeleteTeam({ team: { name, members }, title, onClose }: { team: Team; t
   );
 }
 
-function Row({ team, writes }: { team: Team; writes: boolean }) {
+function Row({ team, writes }: { team: TeamTeam; writes: boolean }) {
   const t = useT();
   const words = t.teams;
   const { admin } = useMe();
@@ -68,7 +69,7 @@ export function TeamsPage() {
   const query = useQuery(teamsQuery);
   const names = new Map(useNamespaces().data?.map((one) => [one.namespace, one.namespaceShowName]));
   const wanted = (search.q ?? '').toLowerCase();
-  const matches = (team: Team) =>
+  const matches = (team: TeamTeam) =>
     [
       team.name,
       ...team.members,

@@ -1,4 +1,5 @@
-import type { Level, Rights, Team } from '../../api/teams';
+import type { TeamRights, TeamTeam } from '../../api/generated';
+import type { Level } from '../../api/teams';
 import { useNamespaceNames, useNamespaces } from '../../app/namespace';
 import { texts, useT } from '../../i18n';
 
@@ -18,20 +19,20 @@ export function useTeamTitles() {
   };
 }
 
-function deeds({ config, naming, owner }: Rights): string {
+function deeds({ config, naming, owner }: TeamRights): string {
   const { verbs, things, and, asOwners } = texts().teams;
   if (owner) return asOwners;
   const deed = (level: Level, what: string) => (level ? [verbs[level](what)] : []);
   return (config === naming ? deed(config, things.both) : [...deed(config, things.config), ...deed(naming, things.naming)]).join(and);
 }
 
-const weight = (one: Rights) => (one.owner ? 5 : one.config.length + one.naming.length);
+const weight = (one: TeamRights) => (one.owner ? 5 : one.config.length + one.naming.length);
 
 /**
  * Describes a team's permissions in sentences, broadest first. otherTitle introduces the permissions that have no
  * description.
  */
-export function Sentences({ team, otherTitle }: { team: Pick<Team, 'admin' | 'members' | 'rights' | 'other'>; otherTitle?: string }) {
+export function Sentences({ team, otherTitle }: { team: Pick<TeamTeam, 'admin' | 'members' | 'rights' | 'other'>; otherTitle?: string }) {
   const t = useT();
   const words = t.teams;
   const nameOf = useNamespaceNames();

@@ -1,7 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
+import type { AccountsTokenView } from '../../api/generated';
 import { getSamples } from '../../api/session';
-import { createToken, extendToken, tokensQuery, type Token } from '../../api/tokens';
+import { createToken, extendToken, tokensQuery } from '../../api/tokens';
 import { useNamespace } from '../../app/namespace';
 import { useMe, useServer } from '../../app/server';
 import { SaveDialog } from '../../form/dialog';
@@ -44,7 +45,7 @@ function Example({ secret, ns, kind }: { secret: string; ns: string; kind: Kind 
 }
 
 interface SecretProps {
-  token: Token & { secret: string };
+  token: AccountsTokenView & { secret: string };
   ns: string;
   kind: Kind;
   onClose: () => void;
@@ -119,7 +120,7 @@ export function TokenForm({ onClose }: { onClose: () => void }) {
 }
 
 /** Moves the expiry of a token, which keeps its secret. */
-export function ExtendForm({ token, onClose }: { token: Token; onClose: () => void }) {
+export function ExtendForm({ token, onClose }: { token: AccountsTokenView; onClose: () => void }) {
   const words = useT().tokens;
   const lifetimes = useLifetimes(token.username);
   const form = useForm({

@@ -1,7 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { Bot, CalendarPlus, KeyRound, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
-import { revokeToken, tokenKey, tokensQuery, type Token } from '../../api/tokens';
+import type { AccountsTokenView } from '../../api/generated';
+import { revokeToken, tokenKey, tokensQuery } from '../../api/tokens';
 import { useAction } from '../../app/mutate';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { mayGlobal, useMe } from '../../app/server';
@@ -20,7 +21,7 @@ import { lineOf, PermissionText } from './scope';
 import { ExtendForm, TokenForm } from './tokenform';
 import { NeverMatches } from './warning';
 
-function Revoke({ token, onClose }: { token: Token; onClose: () => void }) {
+function Revoke({ token, onClose }: { token: AccountsTokenView; onClose: () => void }) {
   const words = useT().tokens;
   const action = useAction({ run: () => revokeToken(token), done: words.revoked(token.name), stale: [tokensQuery.queryKey], then: onClose });
   return (
@@ -30,7 +31,7 @@ function Revoke({ token, onClose }: { token: Token; onClose: () => void }) {
   );
 }
 
-function Scope({ token }: { token: Token }) {
+function Scope({ token }: { token: AccountsTokenView }) {
   const t = useT();
   if (token.admin) return <span className="font-medium">{t.tokens.admin}</span>;
   return (
@@ -49,9 +50,9 @@ function Scope({ token }: { token: Token }) {
   );
 }
 
-const isExtendable = ({ expires, latestExpiry = Infinity }: Token) => expires < latestExpiry;
+const isExtendable = ({ expires, latestExpiry = Infinity }: AccountsTokenView) => expires < latestExpiry;
 
-function Expiry({ token, now }: { token: Token; now: number }) {
+function Expiry({ token, now }: { token: AccountsTokenView; now: number }) {
   const words = useT().tokens;
   const isExpired = token.expires <= now;
   const { idleSeconds } = token;
@@ -73,12 +74,12 @@ export function TokensTab() {
   const { page, size, go } = usePaging();
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined, page: undefined }));
   const [creating, setCreating] = useState(false);
-  const [dialog, setDialog] = useState<{ kind: 'extend' | 'convert' | 'revoke'; token: Token }>();
+  const [dialog, setDialog] = useState<{ kind: 'extend' | 'convert' | 'revoke'; token: AccountsTokenView }>();
   const close = () => setDialog(undefined);
   const mayConvert = mayGlobal(useMe(), 'users', 'w');
   const query = useQuery({ ...tokensQuery, refetchInterval: 30_000 });
   const wanted = (search.q ?? '').toLowerCase();
-  const matches = (one: Token) =>
+  const matches = (one: AccountsTokenView) =>
     [one.name, one.username, ...(one.scope ?? []).map(({ resource }) => resource)].some((text) => text.toLowerCase().includes(wanted));
   return (
     <Card flush>

@@ -3,9 +3,9 @@ import { Link } from '@tanstack/react-router';
 import { Bot, KeyRound, Plus, ShieldCheck, Trash2, UserCog, Users } from 'lucide-react';
 import { useState } from 'react';
 import { accessKeys, createUser, listUsers, maxNameLength, resetPassword } from '../../api/access';
-import { type LoginAccount, loginPolicyQuery } from '../../api/loginpolicy';
+import type { AccountsUserView, AuthLoginAccount } from '../../api/generated';
+import { loginPolicyQuery } from '../../api/loginpolicy';
 import { isOutside } from '../../api/teams';
-import type { UserRow } from '../../api/types';
 import { NewPasswordFields, usePasswordRules } from '../../app/password';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { useUserNames } from '../../app/references';
@@ -61,7 +61,7 @@ function UserForm({ name, onClose }: { name?: string; onClose: () => void }) {
   );
 }
 
-function UserName({ user, account, now }: { user: UserRow; account: LoginAccount; now: number }) {
+function UserName({ user, account, now }: { user: AccountsUserView; account: AuthLoginAccount; now: number }) {
   const t = useT();
   return (
     <span className="block min-w-32 font-medium wrap-anywhere">
@@ -87,7 +87,7 @@ export function UsersTab() {
     placeholderData: keepPreviousData,
   });
   const policy = useQuery({ ...loginPolicyQuery, refetchInterval: ({ state }) => (state.data?.rules.maxFailures ? 15_000 : false) });
-  const accountOf = (username: string): LoginAccount => {
+  const accountOf = (username: string): AuthLoginAccount => {
     const stored = username.startsWith('LDAP_') ? `LDAP_${username.slice(5).toLowerCase()}` : username;
     return policy.data?.accounts.find((account) => account.username === stored) ?? { username };
   };

@@ -1,10 +1,11 @@
 import { useQuery } from '@tanstack/react-query';
-import { tokensQuery, type Token } from '../../api/tokens';
+import type { AccountsTokenView } from '../../api/generated';
+import { tokensQuery } from '../../api/tokens';
 import { useMe } from '../../app/server';
 import { useT } from '../../i18n';
 
 /** Returns the unexpired tokens that the caller may see, or undefined until they are known. */
-export function useValidTokens(): Token[] | undefined {
+export function useValidTokens(): AccountsTokenView[] | undefined {
   const me = useMe();
   const { data, dataUpdatedAt } = useQuery({ ...tokensQuery, enabled: me.loginRequired && Boolean(me.username), staleTime: 0 });
   return data?.filter((token) => token.expires > dataUpdatedAt);

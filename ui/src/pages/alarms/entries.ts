@@ -1,15 +1,14 @@
 // Converts the alarms of the API's lists into the entries that AlarmList shows.
-import type { Incident, Overview, Problem } from '../../api/overview';
-import type { Alarm } from '../../api/reliability';
-import type { Me } from '../../api/session';
+import type { AccountsIdentity, AlarmView, LiveIncident, LiveProblem } from '../../api/generated';
+import type { Overview } from '../../api/overview';
 import { mayGlobal, server } from '../../app/server';
 import { hasProvider } from '../../app/sso';
 import type { Dictionary } from '../../i18n/dictionary';
 
 /** An alarm from any source. It has a state only if it has fired. */
 export interface Entry
-  extends Pick<Alarm, 'id' | 'condition' | 'severity' | 'title' | 'summary' | 'advice'>,
-    Partial<Pick<Alarm, 'state' | 'since' | 'ended' | 'notified' | 'silenced' | 'owner' | 'team' | 'possibleCause'>> {
+  extends Pick<AlarmView, 'id' | 'condition' | 'severity' | 'title' | 'summary' | 'advice'>,
+    Partial<Pick<AlarmView, 'state' | 'since' | 'ended' | 'notified' | 'silenced' | 'owner' | 'team' | 'possibleCause'>> {
   subject: { kind: string; namespaceId?: string; groupName?: string; name: string };
   /** The number of affected callers or clients. */
   affected?: number;
@@ -22,7 +21,7 @@ export interface Entry
 const severities = { bad: 'error', warn: 'warning', info: 'note' } as const;
 const wholeServer = { kind: 'node', name: '' };
 
-function entryOf({ id, kind, severity, since, target, params }: Problem, me: Me, t: Dictionary): Entry {
+function entryOf({ id, kind, severity, since, target, params }: LiveProblem, me: AccountsIdentity, t: Dictionary): Entry {
   const { condition, title = kind, summary = '', advice = '', silenced } = params;
   const setup = kind === 'setup_needed';
   return {
@@ -45,9 +44,9 @@ function openSummary(t: Dictionary): string {
 }
 
 /** The current alarms, worst first, with at most one about disabled authentication, for users who can enable it. */
-export function currentEntries({ incidents }: Overview, me: Me, t: Dictionary): Entry[] {
+export function currentEntries({ incidents }: Overview, me: AccountsIdentity, t: Dictionary): Entry[] {
   const all = incidents.map(
-    ({ id, since, affected, possibleCause, problems: [worst, ...others] }: Incident): Entry => ({
+    ({ id, since, affected, possibleCause, problems: [worst, ...others] }: LiveIncident): Entry => ({
       ...entryOf(worst, me, t),
       id,
       since,

@@ -1,7 +1,7 @@
 import { Link } from '@tanstack/react-router';
 import { BellOff, ChevronDown, CornerDownRight } from 'lucide-react';
 import { lazy, memo, Suspense, useState } from 'react';
-import type { Me } from '../../api/session';
+import type { AccountsIdentity } from '../../api/generated';
 import { useNamespaceNames } from '../../app/namespace';
 import { mayGlobal, owns, useMe } from '../../app/server';
 import { useT } from '../../i18n';
@@ -23,7 +23,7 @@ const SilenceForm = lazy(async () => ({ default: (await import('./silences')).Si
 const maxRelated = 2; // errors are always shown
 
 /** The page on which to fix an alarm, if the user can open it. With a label, it is a button; otherwise, the alarm's name links to it. */
-function actionOf({ condition, subject, check, ended }: Entry, t: Dictionary, me: Me): (Way & { label?: string }) | false {
+function actionOf({ condition, subject, check, ended }: Entry, t: Dictionary, me: AccountsIdentity): (Way & { label?: string }) | false {
   const way = wayTo(condition, subject);
   if (missingKinds[condition]) return me.admin && !ended && { ...way, label: t.missingData.review };
   if (check) return false;

@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
-import { acceptDatabase, dismissLosses, getMissing, writeBack, type MissingData } from '../../api/database';
+import { acceptDatabase, dismissLosses, getMissing, writeBack } from '../../api/database';
+import type { DbsyncMissingData } from '../../api/generated';
 import { alarmsKey } from '../../api/reliability';
 import { useAction } from '../../app/mutate';
 import { useNamespaceNames } from '../../app/namespace';
@@ -15,7 +16,7 @@ import { Table } from '../../ui/table';
 const maxRows = 100;
 const decisions = { accept: acceptDatabase, writeBack, dismiss: dismissLosses };
 
-function Affected({ data }: { data: MissingData }) {
+function Affected({ data }: { data: DbsyncMissingData }) {
   const t = useT();
   const nameOf = useNamespaceNames();
   const words = t.missingData;
@@ -50,7 +51,7 @@ export function MissingDialog({ kind, onClose }: { kind: 'held' | 'lost'; onClos
   const t = useT();
   const words = t.missingData;
   const query = useQuery({ queryKey: ['missing'], queryFn: getMissing, gcTime: 0, refetchOnWindowFocus: false });
-  const [accepting, setAccepting] = useState<MissingData>(); // a refetch must not change what the user confirms
+  const [accepting, setAccepting] = useState<DbsyncMissingData>(); // a refetch must not change what the user confirms
   const data = accepting ?? query.data?.[kind];
   const action = useAction<keyof typeof decisions>({
     run: (decision) => decisions[decision](data?.digest ?? ''),

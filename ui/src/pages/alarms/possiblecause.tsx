@@ -1,6 +1,6 @@
 import { Link } from '@tanstack/react-router';
 import { Undo2 } from 'lucide-react';
-import type { PossibleCause } from '../../api/changes';
+import type { AlarmPossibleCause } from '../../api/generated';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { ServerText } from '../../ui/advice';
@@ -9,13 +9,13 @@ import { linkLook } from '../../ui/link';
 import { Time } from '../../ui/time';
 
 /** Converts a console route from the server into the props of a Link. */
-export function routeOf(link: string) {
+export function routeOf(link = '/changes') {
   const [to = '', query] = link.split('?');
   return { to, search: Object.fromEntries(new URLSearchParams(query)) };
 }
 
 /** The recent change that may have caused an alarm, and the other candidates. A past alarm offers no undo. */
-export function CauseLine({ cause, past }: { cause: PossibleCause; past?: boolean }) {
+export function CauseLine({ cause, past }: { cause: AlarmPossibleCause; past?: boolean }) {
   const words = useT().changes;
   const ofConfig = cause.relation === 'config' || cause.relation === 'listened';
   const writable = may(useMe(), cause.namespaceId || 'public', ofConfig ? 'config' : 'naming', 'w') && !past;

@@ -1,7 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { Pencil, Send, Trash2 } from 'lucide-react';
 import { useState } from 'react';
-import { alarmsKey, changeKinds, deleteReceiver, receiversQuery, saveReceiver, testReceiver, type Receiver } from '../../api/reliability';
+import type { AlarmReceiverView } from '../../api/generated';
+import { alarmsKey, changeKinds, deleteReceiver, receiversQuery, saveReceiver, testReceiver } from '../../api/reliability';
 import { teamsQuery } from '../../api/teams';
 import { useAction } from '../../app/mutate';
 import { useNamespaceNames, useNamespaceOptions } from '../../app/namespace';
@@ -29,7 +30,7 @@ const localZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
 const zonesWith = (stored: string) => [...new Set(['UTC', localZone(), stored, ...Intl.supportedValuesOf('timeZone')])];
 
 // The server never returns the URL or the secret, so a blank value keeps the stored value.
-const valuesOf = (old?: Receiver) => ({
+const valuesOf = (old?: AlarmReceiverView) => ({
   name: old?.name ?? '',
   type: old?.type ?? 'webhook',
   secretUrl: '',
@@ -46,7 +47,7 @@ const valuesOf = (old?: Receiver) => ({
   changes: (old?.changes ?? []) as string[],
 });
 
-const takesSecret = (type: Receiver['type']) => type !== 'wecom' && type !== 'slack';
+const takesSecret = (type: AlarmReceiverView['type']) => type !== 'wecom' && type !== 'slack';
 
 function paramsOf({ secret, user, from, to, namespaces, teams, conditions, changes, ...rest }: ReturnType<typeof valuesOf>) {
   return {
@@ -68,13 +69,13 @@ function urlRule(url: string, scheme: string): string | false {
 
 const findReceiver = async (name: string) => (await receiversQuery.queryFn()).find((one) => one.name === name);
 
-async function readReceiver(name: string): Promise<Receiver> {
+async function readReceiver(name: string): Promise<AlarmReceiverView> {
   const found = await findReceiver(name);
   if (!found) throw new Error(texts().errors.missing);
   return found;
 }
 
-export function ReceiverForm({ old, onClose }: { old?: Receiver; onClose: () => void }) {
+export function ReceiverForm({ old, onClose }: { old?: AlarmReceiverView; onClose: () => void }) {
   const t = useT();
   const words = t.alarms;
   const others = useQuery(receiversQuery).data;
@@ -168,7 +169,7 @@ export function ReceiverForm({ old, onClose }: { old?: Receiver; onClose: () => 
   );
 }
 
-function ReceiverCard({ receiver }: { receiver: Receiver }) {
+function ReceiverCard({ receiver }: { receiver: AlarmReceiverView }) {
   const t = useT();
   const words = t.alarms;
   const titles = useConditions();

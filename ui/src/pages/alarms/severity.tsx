@@ -1,5 +1,5 @@
 import { Info, OctagonAlert, TriangleAlert } from 'lucide-react';
-import type { Alarm } from '../../api/reliability';
+import type { AlarmView } from '../../api/generated';
 import { useT } from '../../i18n';
 import { Badge } from '../../ui/status';
 
@@ -10,7 +10,7 @@ export const severityStyles = {
 } as const;
 
 /** An alarm's severity, in the words of the API and the command line. */
-export function SeverityBadge({ severity, muted }: { severity: Alarm['severity']; muted?: boolean }) {
+export function SeverityBadge({ severity, muted }: { severity: AlarmView['severity']; muted?: boolean }) {
   const { Icon, level } = severityStyles[severity];
   return (
     <Badge level={muted ? 'unknown' : level}>

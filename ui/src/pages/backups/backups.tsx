@@ -2,7 +2,8 @@ import { useQuery } from '@tanstack/react-query';
 import { useNavigate } from '@tanstack/react-router';
 import { DatabaseBackup, Download, RotateCcw, ShieldCheck, Trash2 } from 'lucide-react';
 import { useState } from 'react';
-import { backupAddress, backupsQuery, createBackup, deleteBackup, verifyBackup, type Backup } from '../../api/backups';
+import { backupAddress, backupsQuery, createBackup, deleteBackup, verifyBackup } from '../../api/backups';
+import type { BackupFile } from '../../api/generated';
 import { useDownload } from '../../app/download';
 import { useAction } from '../../app/mutate';
 import { useServer } from '../../app/server';
@@ -18,7 +19,7 @@ import { UnlistedNodes } from './unlisted';
 
 const stale = [backupsQuery.queryKey];
 
-function BackupTable({ rows }: { rows: Backup[] }) {
+function BackupTable({ rows }: { rows: BackupFile[] }) {
   const t = useT();
   const navigate = useNavigate();
   const locked = useServer().auth.setupNeeded;
@@ -26,13 +27,13 @@ function BackupTable({ rows }: { rows: Backup[] }) {
   const download = useDownload();
   const verify = useAction({ run: verifyBackup, done: t.backups.intact });
   const remove = useAction({ run: deleteBackup, stale, then: () => setDoomed('') });
-  const nameAndNode = ({ name, node }: Backup) => (
+  const nameAndNode = ({ name, node }: BackupFile) => (
     <>
       <span className="font-mono text-xs wrap-anywhere">{name}</span>
       {node && <span className="block text-xs wrap-anywhere text-fg-2">{node}</span>}
     </>
   );
-  const actions = ({ name }: Backup) => (
+  const actions = ({ name }: BackupFile) => (
     <span className="flex flex-wrap items-center justify-end">
       <Button icon={RotateCcw} className="mr-1 h-7" onClick={() => void navigate({ to: '/timemachine', search: { backup: name } })}>
         {t.backups.browse}

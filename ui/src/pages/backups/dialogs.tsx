@@ -1,9 +1,10 @@
 import { useQuery } from '@tanstack/react-query';
 import { RotateCcw } from 'lucide-react';
 import { useEffect, useState } from 'react';
-import { getVersions, keyOf, restorePast, viewPast, type Entry, type Past } from '../../api/backups';
+import { getVersions, keyOf, restorePast, viewPast, type Past } from '../../api/backups';
 import { namespacesKey } from '../../api/core';
 import { ApiError } from '../../api/errors';
+import type { RestoreEntry, RestoreRestored } from '../../api/generated';
 import { useNamespaceNames } from '../../app/namespace';
 import { usePreviewedWrite } from '../../app/preview';
 import { useT } from '../../i18n';
@@ -18,7 +19,7 @@ import { complain } from '../../ui/toast';
 import { PreviewDialog } from '../preview/preview';
 
 /** Compares an item's past and current versions. */
-export function Versions({ past, entry, onClose, onRestore }: { past: Past; entry: Entry; onClose: () => void; onRestore: () => void }) {
+export function Versions({ past, entry, onClose, onRestore }: { past: Past; entry: RestoreEntry; onClose: () => void; onRestore: () => void }) {
   const t = useT();
   const words = t.restore;
   const query = useQuery({ queryKey: ['timemachine', past, entry], queryFn: () => getVersions(past, entry), gcTime: 0 });
@@ -73,7 +74,7 @@ export function Versions({ past, entry, onClose, onRestore }: { past: Past; entr
 const isOutdated = (error: unknown) => error instanceof ApiError && /^restore_\w+_changed$/.test(String(error.params.reason));
 
 /** Previews and confirms a restore. The server rejects the restore if the preview is outdated. */
-export function Restore({ past, chosen, onClose }: { past: Past; chosen: Entry[] | undefined; onClose: () => void }) {
+export function Restore({ past, chosen, onClose }: { past: Past; chosen: RestoreEntry[] | undefined; onClose: () => void }) {
   const t = useT();
   const nameOf = useNamespaceNames();
   const words = t.restore;
@@ -85,7 +86,7 @@ export function Restore({ past, chosen, onClose }: { past: Past; chosen: Entry[]
   const added = entries.filter((entry) => entry.since === 'added' && (chosen || !entry.selfPublished)).length;
   const gone = Boolean(plan.data && chosen) && !entries.length;
   const request = plan.data && !gone ? restorePast(past, chosen && entries, plan.data.digest, prune) : undefined;
-  const write = usePreviewedWrite<{ done: number; skipped: string[] }>(ns, request, {
+  const write = usePreviewedWrite<RestoreRestored>(ns, request, {
     consent: { offer: true },
     done: (result) => words.done(result.done),
     stale: [['timemachine'], ['configs', ns], namespacesKey],

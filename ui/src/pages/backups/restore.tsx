@@ -2,9 +2,10 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { GitCompareArrows, Rewind, RotateCcw, SearchX } from 'lucide-react';
 import { useId, useState } from 'react';
-import { backupsQuery, keyOf, namespacesIn, viewPast, type Entry, type Past } from '../../api/backups';
+import { backupsQuery, keyOf, namespacesIn, viewPast, type Past } from '../../api/backups';
 import { changesKey, listChanges } from '../../api/changes';
 import { ApiError } from '../../api/errors';
+import type { RestoreEntry } from '../../api/generated';
 import { useNamespace, useNamespaceNames, useNamespaces } from '../../app/namespace';
 import { useAddress, useTyped } from '../../app/query';
 import { owned, owns, useMe } from '../../app/server';
@@ -35,19 +36,19 @@ function useBeyond({ namespaceId, backup }: Past, from: number | undefined) {
   return data?.items.some((event) => event.action !== 'call');
 }
 
-function Entries({ past, since, entries }: { past: Past; since: number | undefined; entries: Entry[] }) {
+function Entries({ past, since, entries }: { past: Past; since: number | undefined; entries: RestoreEntry[] }) {
   const t = useT();
   const words = t.restore;
   const [q, setQ] = useState('');
   const [all, setAll] = useState(false);
-  const [opened, setOpened] = useState<Entry>();
-  const [restoring, setRestoring] = useState<{ past: Past; chosen?: Entry[] }>();
+  const [opened, setOpened] = useState<RestoreEntry>();
+  const [restoring, setRestoring] = useState<{ past: Past; chosen?: RestoreEntry[] }>();
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
   const beyond = useBeyond(past, since);
   const rows = entries.filter((entry) => (all || entry.since !== 'same') && keyOf(entry).toLowerCase().includes(q.toLowerCase()));
   const chosen = rows.filter((entry) => entry.since !== 'same' && selected.has(keyOf(entry)));
-  const kind = (entry: Entry) => words.kinds[entry.kind] ?? entry.kind;
-  const restoreOne = ({ groupName, name }: Entry) => {
+  const kind = (entry: RestoreEntry) => words.kinds[entry.kind] ?? entry.kind;
+  const restoreOne = ({ groupName, name }: RestoreEntry) => {
     setOpened(undefined);
     setRestoring({ past: groupName ? { ...past, groupName, name } : past });
   };

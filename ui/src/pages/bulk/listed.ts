@@ -1,5 +1,5 @@
 import type { Item } from '../../api/bulk';
-import type { Preview } from '../../api/preview';
+import type { ServicePreview } from '../../api/generated';
 import type { Dictionary } from '../../i18n/dictionary';
 import { remarkOf } from './words';
 
@@ -7,7 +7,7 @@ import { remarkOf } from './words';
 const redundant = ['listened', 'exists'];
 
 /** Lists each config of a plan once. Returns the previews with the plan's notes added, and the items that they omit. */
-export function listOnce(t: Dictionary, items: Item[], previews: Preview[] | undefined) {
+export function listOnce(t: Dictionary, items: Item[], previews: ServicePreview[] | undefined) {
   const omitted = new Map(items.map((item) => [`${item.target.groupName}\n${item.target.dataId}`, item]));
   const data = previews?.map((preview) => ({
     ...preview,

@@ -1,9 +1,10 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Users } from 'lucide-react';
 import { useState } from 'react';
+import type { CallersRow } from '../../api/generated';
 import type { Params } from '../../api/http';
 import { listSubscribers, namingKeys } from '../../api/naming';
-import { listCallers, trafficKeys, type CallerRow, type Mode } from '../../api/traffic';
+import { listCallers, trafficKeys, type Mode } from '../../api/traffic';
 import { useAddress, usePaging, usePath, useTyped } from '../../app/query';
 import { useT } from '../../i18n';
 import { number } from '../../lib/time';
@@ -34,7 +35,7 @@ export function useCallers(more: Params) {
 }
 
 /** Shows whether the intentions allow or deny a caller. For a caller that polls, only its denials are known. */
-export function Verdict({ row, mode }: { row: CallerRow; mode: Mode | undefined }) {
+export function Verdict({ row, mode }: { row: CallersRow; mode: Mode | undefined }) {
   const t = useT();
   const changed = useIntentions().data?.modified ?? 0;
   if (mode && (row.denied || row.outlook === 'denied')) {
@@ -60,7 +61,7 @@ export function Verdict({ row, mode }: { row: CallerRow; mode: Mode | undefined 
   );
 }
 
-function Clients({ row, mode }: { row: CallerRow; mode: Mode | undefined }) {
+function Clients({ row, mode }: { row: CallersRow; mode: Mode | undefined }) {
   const t = useT();
   return (
     <ul aria-label={t.callers.clientsOf(row.from.name || t.usage.others)} className="gutter flex flex-col gap-1.5 py-2 text-xs">
@@ -96,7 +97,7 @@ function Clients({ row, mode }: { row: CallerRow; mode: Mode | undefined }) {
 }
 
 // A caller is named after the service at its address, but limits refer to its application name, so both are shown.
-function Name({ row }: { row: CallerRow }) {
+function Name({ row }: { row: CallersRow }) {
   const t = useT();
   const apps = [...new Set(row.clients.map((one) => one.app))].filter((app) => app && app !== row.from.name && app !== 'unknown').slice(0, 3);
   const unnamed = row.denied > 0 && row.clients.some((one) => one.denied && !appOf({ app: one.app ?? '' }));
@@ -125,7 +126,7 @@ function CallerList() {
           <Period />
           <InTopology />
         </div>
-        <Listing<CallerRow>
+        <Listing<CallersRow>
           label={t.callers.title}
           query={query}
           rowKey={(row) => JSON.stringify(row.from)}

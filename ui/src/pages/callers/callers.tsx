@@ -2,8 +2,9 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { ShieldCheck } from 'lucide-react';
 import { useState } from 'react';
+import type { IntentionEntry } from '../../api/generated';
 import { catalogQuery, listRules, ruleKeys } from '../../api/rules';
-import { countDenied, listIntentions, trafficKeys, type Limit } from '../../api/traffic';
+import { countDenied, listIntentions, trafficKeys } from '../../api/traffic';
 import { usePaging, usePath } from '../../app/query';
 import { may, useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';
@@ -21,7 +22,7 @@ import { Partial } from '../configs/listenerstab';
 import { wordFor } from '../rules/values';
 import { parseCaller } from './intentionform';
 
-function Who({ of }: { of: Limit }) {
+function Who({ of }: { of: IntentionEntry }) {
   const words = useT().callers;
   const names = (all: string[]) => all.map((text) => parseCaller(text).name).join(', ');
   const admitted = of.default !== 'deny' ? words.everybody : of.allow?.length ? words.only(names(of.allow)) : words.nobody;
@@ -50,7 +51,7 @@ function Limits({ ns }: { ns: string }) {
     refetchInterval: usePolling() && 10_000,
     staleTime: 0,
   }).data;
-  const count = (row: Limit) => {
+  const count = (row: IntentionEntry) => {
     const callers = denied?.counts[`${row.groupName}@@${row.serviceName}`];
     return callers ? <Badge level={row.mode === 'enforce' ? 'bad' : 'warn'}>{number(callers)}</Badge> : denied ? '0' : '–';
   };
@@ -60,7 +61,7 @@ function Limits({ ns }: { ns: string }) {
       {denied?.lossy && <Strip>{t.intentions.lossy}</Strip>}
       <Card flush title={words.discovery}>
         <p className="gutter pb-3 text-xs text-fg-2">{words.discoveryText}</p>
-        <Listing<Limit>
+        <Listing<IntentionEntry>
           label={words.discovery}
           query={query}
           needs="naming"
@@ -81,7 +82,7 @@ function Limits({ ns }: { ns: string }) {
               title: words.mode,
               width: '9rem',
               narrow: '7.5rem',
-              cell: (row) => <State level={row.mode === 'enforce' ? 'ok' : 'warn'}>{t.intentions.modes[row.mode]}</State>,
+              cell: (row) => row.mode && <State level={row.mode === 'enforce' ? 'ok' : 'warn'}>{t.intentions.modes[row.mode]}</State>,
             },
             { key: 'who', title: words.who, width: '30%', wide: true, cell: (row) => <Who of={row} /> },
             { key: 'denied', title: words.deniedCount, width: '8.5rem', narrow: '7.5rem', align: 'end', cell: count },

@@ -1,6 +1,7 @@
 import { Plus, X } from 'lucide-react';
 import { useState, type InputHTMLAttributes } from 'react';
-import { callerKinds, getIntentions, saveIntentions, type Intentions } from '../../api/traffic';
+import type { IntentionEntry } from '../../api/generated';
+import { callerKinds, getIntentions, saveIntentions } from '../../api/traffic';
 import { UserInput, ServiceInput } from '../../app/references';
 import { useServer } from '../../app/server';
 import { SaveDialog } from '../../form/dialog';
@@ -22,7 +23,7 @@ export const parseCaller = (text: string) => ({ kind: text.slice(0, text.indexOf
 // Each row is a pair of a caller and its action, so that concurrent changes to different callers are merged.
 const blank: Pair = { key: 'app:', value: 'allow' };
 
-function valuesOf(of: Intentions) {
+function valuesOf(of: IntentionEntry) {
   const rows = actions.flatMap((action) => (of[action] ?? []).map((key) => ({ key, value: action })));
   return {
     callers: of.mode ? toPairs(fromPairs(rows)) : [blank], // a caller in both lists is denied
@@ -114,7 +115,7 @@ function CallerRow({ row, index, onChange, onRemove }: { row: Pair; index: numbe
   );
 }
 
-export function IntentionForm({ base, onClose }: { base: Intentions; onClose: () => void }) {
+export function IntentionForm({ base, onClose }: { base: IntentionEntry; onClose: () => void }) {
   const t = useT();
   const words = t.intentions;
   const ref = useServiceRef();

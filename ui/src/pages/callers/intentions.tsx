@@ -2,7 +2,8 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Eye, Pencil, ShieldCheck, Trash2 } from 'lucide-react';
 import { useState } from 'react';
-import { deleteIntentions, getDenied, getIntentions, saveIntentions, trafficKeys, type Intentions } from '../../api/traffic';
+import type { IntentionEntry } from '../../api/generated';
+import { deleteIntentions, getDenied, getIntentions, saveIntentions, trafficKeys } from '../../api/traffic';
 import { SaveDialog } from '../../form/dialog';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
@@ -28,7 +29,7 @@ export function useIntentions() {
   return useQuery({ queryKey: trafficKeys.of('intentions', ref), queryFn: () => getIntentions(ref), refetchInterval: usePolling() });
 }
 
-function StepForm({ step, base, onClose }: { step: Step; base: Intentions; onClose: () => void }) {
+function StepForm({ step, base, onClose }: { step: Step; base: IntentionEntry; onClose: () => void }) {
   const words = useT().intentions;
   const ref = useServiceRef();
   const rules = Boolean(base.sentinelApp || base.dubbo);
@@ -57,7 +58,7 @@ function StepForm({ step, base, onClose }: { step: Step; base: Intentions; onClo
   );
 }
 
-function Summary({ of }: { of: Intentions }) {
+function Summary({ of }: { of: IntentionEntry }) {
   const words = useT().intentions;
   const ns = useServiceRef().namespaceId;
   const callers = (all: string[] = []) =>
@@ -104,7 +105,7 @@ export function WhoMayCall({ why }: { why: string | false }) {
   const ref = useServiceRef();
   const query = useIntentions();
   const mode = query.data?.mode;
-  const [open, setOpen] = useState<{ step: Step | 'edit'; base: Intentions }>();
+  const [open, setOpen] = useState<{ step: Step | 'edit'; base: IntentionEntry }>();
   const close = () => setOpen(undefined);
   return (
     <Card

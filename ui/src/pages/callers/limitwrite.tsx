@@ -1,7 +1,8 @@
 import { useState } from 'react';
 import { ApiError } from '../../api/errors';
+import type { IntentionEntry } from '../../api/generated';
 import type { Said } from '../../api/policy';
-import { trafficKeys, type Intentions } from '../../api/traffic';
+import { trafficKeys } from '../../api/traffic';
 import { client } from '../../app/client';
 import { useConsent } from '../../app/consent';
 import { useForm, type Editing, type Form, type Problems, type Submission } from '../../form/form';
@@ -12,12 +13,12 @@ import { ApproverWarning } from '../change-requests/approver';
 interface Options<V> {
   ns: string;
   initial: V;
-  edit?: Editing<V, Intentions> | false;
+  edit?: Editing<V, IntentionEntry> | false;
   rules?: (values: V) => Problems<V>;
   notes: boolean;
   /** Whether the write is expected to change Sentinel or Dubbo rules. */
   changesRules: (values: V) => boolean;
-  write: (said: Said, submission: Submission<V, Intentions>) => Promise<unknown>;
+  write: (said: Said, submission: Submission<V, IntentionEntry>) => Promise<unknown>;
   onClose: () => void;
 }
 
@@ -30,7 +31,7 @@ const keyOf = (error: unknown) => (error instanceof ApiError ? error.key : '');
 export function useLimitForm<V extends object>({ ns, notes, changesRules, write, onClose, ...options }: Options<V>) {
   const words = useT().callers;
   const [needsApproval, setNeedsApproval] = useState<boolean>();
-  const form: Form<V, Intentions> = useForm({
+  const form: Form<V, IntentionEntry> = useForm({
     ...options,
     save: (submission) => write(consent.said, submission).finally(() => client.invalidateQueries({ queryKey: trafficKeys.all })),
     then: onClose,

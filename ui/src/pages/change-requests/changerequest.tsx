@@ -2,8 +2,9 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Check, Pencil, Undo2, X } from 'lucide-react';
 import { useState } from 'react';
-import { decide, changeRequestKeys, getChangeRequest, type ChangeRequestView, type Verdict } from '../../api/changerequests';
+import { decide, changeRequestKeys, getChangeRequest, type Verdict } from '../../api/changerequests';
 import { ApiError } from '../../api/errors';
+import type { ChangerequestView } from '../../api/generated';
 import type { Guard } from '../../api/rollouts';
 import { client } from '../../app/client';
 import { useFailureGate } from '../../app/failure';
@@ -35,7 +36,7 @@ const guardLine = /^If the new version fails: (do nothing|pause|roll back)(?: \(
 const autoLine = /^Reach all clients over (\d+) seconds, and then promote without another approval$/;
 
 /** Separates the guard of a proposed rollout from the other things that a change request does. */
-function extrasOf({ also = [] }: ChangeRequestView): { guard?: Guard; seconds?: number; others: string[] } {
+function extrasOf({ also = [] }: ChangerequestView): { guard?: Guard; seconds?: number; others: string[] } {
   const [line, action, port, healthPath] = also.map((one) => guardLine.exec(one)).find(Boolean) ?? [];
   if (!line) return { others: also };
   const guard: Guard = {};
@@ -46,7 +47,7 @@ function extrasOf({ also = [] }: ChangeRequestView): { guard?: Guard; seconds?: 
   return { guard, seconds: Number(seconds), others: also.filter((one) => one !== line && one !== schedule) };
 }
 
-function Decision({ request, verdict, onClose }: { request: ChangeRequestView; verdict: Verdict; onClose: () => void }) {
+function Decision({ request, verdict, onClose }: { request: ChangerequestView; verdict: Verdict; onClose: () => void }) {
   const t = useT();
   const nameOf = useNamespaceNames();
   const ns = request.namespaceId;
@@ -92,7 +93,7 @@ function Decision({ request, verdict, onClose }: { request: ChangeRequestView; v
   );
 }
 
-function ChangeRequestDetails({ request }: { request: ChangeRequestView }) {
+function ChangeRequestDetails({ request }: { request: ChangerequestView }) {
   const t = useT();
   const [verdict, setVerdict] = useState<Verdict>();
   const [resubmitting, setResubmitting] = useState(false);

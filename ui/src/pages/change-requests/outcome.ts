@@ -1,6 +1,6 @@
-import type { Version } from '../../api/config';
+import type { ConfigRelease } from '../../api/generated';
 
-type Step = Pick<Version, 'kind' | 'grayName' | 'md5' | 'draftId' | 'promoted'>;
+type Step = Pick<ConfigRelease, 'kind' | 'grayName' | 'md5' | 'draftId' | 'promoted'>;
 
 /** Follows the rollout that a change request wrote through a config's history, which is ordered newest first. */
 export function outcomeOf<T extends Step>(draftId: string, history: T[]): { state: 'running' | 'replaced' | 'promoted' | 'back'; end?: T } | undefined {

@@ -2,7 +2,8 @@ import { useQuery } from '@tanstack/react-query';
 import { Eye, Send } from 'lucide-react';
 import { useState } from 'react';
 import { maskToken } from '../../api/config';
-import { rebaseChangeRequest, resubmitChangeRequest, targetKey, type ChangeRequest, type RebasedChange } from '../../api/changerequests';
+import { rebaseChangeRequest, resubmitChangeRequest, targetKey } from '../../api/changerequests';
+import type { ChangerequestRebasedChange, ChangerequestRequest } from '../../api/generated';
 import { useConsent } from '../../app/consent';
 import { useSyntaxGate } from '../../app/syntax';
 import { FormError } from '../../form/errors';
@@ -20,10 +21,10 @@ import { nameOf } from './parts';
 import { ApproverWarning } from './approver';
 
 // After a conflict, editing starts from the current content, so that later changes are not lost by accident.
-const initialText = (change: RebasedChange) => change.merged ?? change.current ?? change.proposed ?? '';
+const initialText = (change: ChangerequestRebasedChange) => change.merged ?? change.current ?? change.proposed ?? '';
 
 interface EditorProps {
-  change: RebasedChange;
+  change: ChangerequestRebasedChange;
   edited: string | undefined;
   revealed: boolean;
   onEdit: (text: string | undefined) => void;
@@ -84,7 +85,7 @@ function ChangeEditor({ change, edited, revealed, onEdit, onReveal, onInvalid }:
 }
 
 /** Opens the changes of a closed change request, merged onto the current content, and submits them as a new request. */
-export function ResubmitDialog({ request, onClose }: { request: ChangeRequest; onClose: () => void }) {
+export function ResubmitDialog({ request, onClose }: { request: ChangerequestRequest; onClose: () => void }) {
   const t = useT();
   const words = t.changeRequests.resubmit;
   const [revealed, setRevealed] = useState(false);
@@ -112,7 +113,7 @@ export function ResubmitDialog({ request, onClose }: { request: ChangeRequest; o
     proposed: onClose,
   });
   const { edits } = form.typed;
-  const editOf = (change: RebasedChange) => edits[targetKey(change)];
+  const editOf = (change: ChangerequestRebasedChange) => edits[targetKey(change)];
   const unresolved = changes.filter((change) => change.conflict && editOf(change) === undefined);
   const shown = changes.find((change) => targetKey(change) === selected) ?? changes.find((change) => change.conflict) ?? changes[0];
   const texts = Object.values(edits).filter((text) => text !== undefined);

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { configKeys, listVersions } from '../../api/config';
-import type { ChangeRequest } from '../../api/changerequests';
+import type { ChangerequestRequest } from '../../api/generated';
 import { isAutomatic, rolloutQuery, statusInterval } from '../../api/rollouts';
 import { useT } from '../../i18n';
 import { guardFailure } from '../../lib/notes';
@@ -16,10 +16,10 @@ import { outcomeOf } from './outcome';
 const levels = { unknown: 'info', running: 'gray', failing: 'bad', held: 'warn', back: 'bad', promoted: 'ok', replaced: 'unknown' } as const;
 
 /** Reports whether a change request was applied to rollouts only, and so published nothing to all clients. */
-export const wroteRollout = ({ state, configs }: ChangeRequest) => state === 'applied' && configs.length > 0 && configs.every((one) => one.grayName);
+export const wroteRollout = ({ state, configs }: ChangerequestRequest) => state === 'applied' && configs.length > 0 && configs.every((one) => one.grayName);
 
 // The state is unknown if the request has several rollouts, or is not in the config's recent history.
-function useRollout({ draftId, namespaceId, configs }: ChangeRequest, enabled: boolean) {
+function useRollout({ draftId, namespaceId, configs }: ChangerequestRequest, enabled: boolean) {
   const { groupName, dataId, grayName } = configs[0]!;
   const at = { ns: namespaceId, group: groupName, dataId };
   const { data } = useQuery({
@@ -41,14 +41,14 @@ function useRollout({ draftId, namespaceId, configs }: ChangeRequest, enabled: b
   return { at, state, end: data?.outcome?.end, guard: guarded?.guard, status: guarded };
 }
 
-export function RolloutState({ request, lookUp }: { request: ChangeRequest; lookUp: boolean }) {
+export function RolloutState({ request, lookUp }: { request: ChangerequestRequest; lookUp: boolean }) {
   const t = useT();
   const { state } = useRollout(request, lookUp);
   return <Badge level={levels[state]}>{{ ...t.guard.rolloutStates, ...t.changeRequests.rolloutStates }[state]}</Badge>;
 }
 
 /** Reports what became of a change request's rollout, and links to it. */
-export function RolloutOutcome({ request }: { request: ChangeRequest }) {
+export function RolloutOutcome({ request }: { request: ChangerequestRequest }) {
   const t = useT();
   const { at, state, end, guard, status } = useRollout(request, true);
   const failed = guard?.stopped ? failureText(t, guard.stopped) : end && guardFailure(end);

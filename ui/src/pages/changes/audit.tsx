@@ -1,8 +1,9 @@
 import { useInfiniteQuery } from '@tanstack/react-query';
 import { Download, ScrollText } from 'lucide-react';
 import { useState } from 'react';
+import type { AuditRecord } from '../../api/generated';
 import { address } from '../../api/http';
-import { getAudit, type AuditRow } from '../../api/session';
+import { getAudit } from '../../api/session';
 import { useNamespaceNames } from '../../app/namespace';
 import { useAddress, useTyped } from '../../app/query';
 import { useT } from '../../i18n';
@@ -25,7 +26,7 @@ const BreakablePath = ({ path }: { path: string }) => path.split(/(?<=.\/)/).fla
 const levels: Record<string, Level> = { done: 'ok', failed: 'warn', denied: 'bad' };
 
 // Returns the subject of an audit record, derived from its request parameters.
-function named(row: AuditRow, nameOf: NameOf): string {
+function named(row: AuditRecord, nameOf: NameOf): string {
   const params = (row.params ?? {}) as Record<string, unknown>;
   const first = (...keys: string[]) => keys.map((key) => params[key]).find((value): value is string => typeof value === 'string' && value !== '') ?? '';
   const ns = first('namespaceId', 'customNamespaceId');
@@ -43,7 +44,7 @@ const said = (value: unknown) =>
     <pre className="max-h-60 overflow-auto font-mono text-xs whitespace-pre-wrap">{typeof value === 'string' ? value : JSON.stringify(value, null, 2)}</pre>
   );
 
-function Entry({ row, onClose }: { row: AuditRow; onClose: () => void }) {
+function Entry({ row, onClose }: { row: AuditRecord; onClose: () => void }) {
   const t = useT();
   return (
     <Dialog open onClose={onClose} size="large" title={`${row.method} ${row.path}`} description={absolute(millis(row.time))}>
@@ -85,7 +86,7 @@ export function AuditLog() {
   const [search, change] = useAddress();
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined }));
   const [user, setUser] = useTyped(search.user ?? '', (value) => change({ user: value || undefined }));
-  const [opened, setOpened] = useState<AuditRow>();
+  const [opened, setOpened] = useState<AuditRecord>();
   const query = useInfiniteQuery({
     queryKey: ['audit', search.q ?? '', search.user ?? '', search.outcome ?? ''],
     queryFn: ({ pageParam }) => getAudit({ contains: search.q, user: search.user, outcome: search.outcome, cursor: pageParam || undefined }),

@@ -2,7 +2,8 @@ import { useInfiniteQuery, useQuery } from '@tanstack/react-query';
 import { Link, useNavigate } from '@tanstack/react-router';
 import { Trash2 } from 'lucide-react';
 import { useEffect, useState } from 'react';
-import { configKeys, currentIn, getVersion, listRecycle, restore, type Version } from '../../api/config';
+import { configKeys, currentIn, getVersion, listRecycle, restore } from '../../api/config';
+import type { ConfigRelease } from '../../api/generated';
 import { useNamespaceNames } from '../../app/namespace';
 import { usePreviewedWrite } from '../../app/preview';
 import { useAddress, useTyped } from '../../app/query';
@@ -19,7 +20,7 @@ import { Time } from '../../ui/time';
 import { ShowOlder } from './older';
 import { PreviewDialog } from '../preview/preview';
 
-function BringBack({ ns, version, onClose }: { ns: string; version: Version; onClose: () => void }) {
+function BringBack({ ns, version, onClose }: { ns: string; version: ConfigRelease; onClose: () => void }) {
   const t = useT();
   const me = useMe();
   const navigate = useNavigate();
@@ -86,7 +87,7 @@ export function DeletedConfigs() {
   const [search, change] = useAddress();
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined }));
   const of = search.ns ?? '';
-  const [chosen, setChosen] = useState<Version>();
+  const [chosen, setChosen] = useState<ConfigRelease>();
   const query = useInfiniteQuery({
     queryKey: configKeys.recycle(of, search.q ?? ''),
     queryFn: ({ pageParam }) => listRecycle(of, search.q ?? '', pageParam),

@@ -2,9 +2,9 @@ import { useQuery } from '@tanstack/react-query';
 import { Toolbar } from 'radix-ui';
 import { useLayoutEffect, useRef, useState, type ReactNode } from 'react';
 import { useNavigate } from '@tanstack/react-router';
+import type { AlarmView } from '../../api/generated';
 import { get } from '../../api/http';
-import type { Metrics } from '../../api/overview';
-import { alarmsKey, listAlarms, type Alarm } from '../../api/reliability';
+import { alarmsKey, listAlarms } from '../../api/reliability';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
@@ -102,7 +102,7 @@ function ChangeMarkers({ axis, rows }: { axis: Axis; rows: Row[] }) {
   );
 }
 
-function AlarmRow({ axis, alarm, rows }: { axis: Axis; alarm: Alarm; rows: Row[] }) {
+function AlarmRow({ axis, alarm, rows }: { axis: Axis; alarm: AlarmView; rows: Row[] }) {
   const words = useWords();
   const navigate = useNavigate();
   const cause = alarm.possibleCause;
@@ -145,7 +145,7 @@ function ServingInstances({ axis }: { axis: Axis }) {
   const range = ['15m', '1h', '6h'].find((one) => Date.now() - axis.from <= spans[one]!) ?? '24h';
   const { data } = useQuery({
     queryKey: ['serving instances', range],
-    queryFn: () => get<Metrics>('v3/console/ext/metrics', { range, series: 'instances.serving' }),
+    queryFn: () => get('v3/console/ext/metrics', { range, series: 'instances.serving' }),
     refetchInterval: refreshInterval,
   });
   const points = (data?.t ?? []).flatMap((at, i) => {
@@ -202,7 +202,7 @@ export function HealthStrip({ rows, ns, ...asked }: Props) {
   const axis = { from, to, width, ticks: ticksOf(from, to, width, offset) };
 
   const changes = rows.filter(({ head }) => head.at >= from);
-  const inView = ({ subject, since, ended }: Alarm) => since <= to && (ended || now) >= from && (!ns || !subject.namespaceId || subject.namespaceId === ns);
+  const inView = ({ subject, since, ended }: AlarmView) => since <= to && (ended || now) >= from && (!ns || !subject.namespaceId || subject.namespaceId === ns);
   const alarms = (query.data ?? [])
     .filter((alarm) => alarm.severity !== 'note' && inView(alarm))
     .sort((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error') || b.since - a.since);

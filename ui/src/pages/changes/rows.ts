@@ -1,4 +1,5 @@
-import type { ChangeEvent, Made, State } from '../../api/changes';
+import type { ChangeEvent, State } from '../../api/changes';
+import type { ConfigMade } from '../../api/generated';
 
 /** The changes of one operation. */
 export interface Row {
@@ -27,7 +28,7 @@ export function ruledApps({ subject, before, after }: ChangeEvent): string[] {
 
 const isRuleOf = (event: ChangeEvent, dataId = '') => /authority|condition-router/.test(dataId) && ruledApps(event).some((app) => dataId.startsWith(app));
 
-const names = (made: Made, { subject }: ChangeEvent) =>
+const names = (made: ConfigMade, { subject }: ChangeEvent) =>
   made.groupName === subject.groupName && made.dataId === subject.name && (made.grayName ?? '') === (subject.part ?? '');
 
 // The config history has no operation IDs, so a config change is attributed to the event recorded right after it.

@@ -1,5 +1,5 @@
-import type { ChangeEvent, Made } from '../../api/changes';
-import type { ServiceRollout } from '../../api/servicerollouts';
+import type { ChangeEvent } from '../../api/changes';
+import type { ConfigMade, RolloutServiceRollout } from '../../api/generated';
 import type { Dictionary } from '../../i18n/dictionary';
 import type { NameOf } from '../../lib/namespaces';
 import { guardFailure } from '../../lib/notes';
@@ -95,7 +95,7 @@ function plan({ before, after }: ChangeEvent, words: Words, name: string): strin
 }
 
 function serviceRollout({ before, after, job }: ChangeEvent, words: Words, name: string): string | false {
-  const [was, now] = [before, after] as (Partial<ServiceRollout> | undefined)[];
+  const [was, now] = [before, after] as (Partial<RolloutServiceRollout> | undefined)[];
   if (!now) return words.split.end(name);
   if (!now.instances || now.share === undefined) return false; // the change only enables instances
   const { instances, share, rise, stopped } = now;
@@ -107,7 +107,7 @@ function serviceRollout({ before, after, job }: ChangeEvent, words: Words, name:
 }
 
 // Describes a change set that is one step of a rollout, such as an approved change request.
-function rolloutStep(configs: Made[], words: Words): string | undefined {
+function rolloutStep(configs: ConfigMade[], words: Words): string | undefined {
   const [rollout, ...others] = configs.toSorted((a, b) => Number(!a.grayName) - Number(!b.grayName));
   if (!rollout?.grayName || others.length > 1) return undefined;
   const { groupName, dataId, before, after } = rollout;

@@ -1,9 +1,9 @@
-import type { Answering } from '../../api/types';
+import type { PeersAnswer } from '../../api/generated';
 import { useT } from '../../i18n';
 import { Strip } from '../../ui/states';
 
 /** Lists the unreachable nodes, whose entries may be missing from a list. */
-export function SilentNodes({ pages }: { pages: { nodes?: Answering[] | null }[] }) {
+export function SilentNodes({ pages }: { pages: { nodes?: PeersAnswer[] | null }[] }) {
   const words = useT().changes;
   const silent = [
     ...new Set(

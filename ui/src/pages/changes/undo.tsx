@@ -3,8 +3,9 @@ import { Link } from '@tanstack/react-router';
 import { Pencil, Undo2 } from 'lucide-react';
 import { useEffect, useState } from 'react';
 import { listChanges, maxUndo, previewOfUndo, undoChanges, type ChangeEvent } from '../../api/changes';
-import { isChangeRequest, type ChangeRequest } from '../../api/changerequests';
+import { isChangeRequest } from '../../api/changerequests';
 import { ApiError } from '../../api/errors';
+import type { ChangerequestRequest, ConfigApplied } from '../../api/generated';
 import type { Said } from '../../api/policy';
 import { perform, type SecretsChoice } from '../../api/preview';
 import { client } from '../../app/client';
@@ -40,7 +41,7 @@ interface Step {
 }
 
 interface Outcome extends Step {
-  changeRequest?: ChangeRequest;
+  changeRequest?: ChangerequestRequest;
   failure?: string;
   skipped?: string[];
 }
@@ -65,14 +66,14 @@ function stepsIn(events: ChangeEvent[], said: Said): Step[] {
 const refused = (error: unknown, key: string) => error instanceof ApiError && error.key === key;
 
 async function take(step: Step, secrets: SecretsChoice | undefined, changedSince: (subject: string) => string): Promise<Outcome> {
-  const undo = (said: Said) => perform<{ skipped: string[] | null }>(undoChanges(step.events), { ...said, secrets });
+  const undo = (said: Said) => perform<ConfigApplied>(undoChanges(step.events), { ...said, secrets });
   try {
     const answer = await undo(step.said).catch((error: unknown) => {
       // A change of intentions that touches no rules needs no change request.
       if (refused(error, 'review_empty') && !step.events.some(ofConfigs)) return undo({ ...step.said, propose: undefined });
       throw error;
     });
-    return isChangeRequest(answer) ? { ...step, changeRequest: answer } : { ...step, skipped: answer.skipped ?? [] };
+    return isChangeRequest(answer) ? { ...step, changeRequest: answer } : { ...step, skipped: answer.skipped };
   } catch (error) {
     return { ...step, failure: refused(error, 'changed_since') ? changedSince(String((error as ApiError).params.subject)) : errorText(error) };
   }

@@ -2,7 +2,8 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { ChevronLeft, ChevronRight, ZoomIn, ZoomOut } from 'lucide-react';
 import { useEffect, useMemo } from 'react';
 import { getLeader, leaderKey } from '../../api/cluster';
-import { getMarks, getMetrics, overviewKeys, ranges, type Marks, type Metrics, type Range } from '../../api/overview';
+import type { LiveFigures, LiveMarks } from '../../api/generated';
+import { getMarks, getMetrics, overviewKeys, ranges, type Range } from '../../api/overview';
 import { client } from '../../app/client';
 import { lastTick, streamNode } from '../../app/live';
 import { useAddress } from '../../app/query';
@@ -44,13 +45,13 @@ function useTicks(range: Range) {
     if (!shown.includes(range)) return undefined;
     return lastTick.subscribe(() => {
       const tick = lastTick.get();
-      if (tick) client.setQueryData<Metrics>(overviewKeys.metrics(range, tick.node), (old) => appendTick(old, tick, spans[range]));
+      if (tick) client.setQueryData<LiveFigures>(overviewKeys.metrics(range, tick.node), (old) => appendTick(old, tick, spans[range]));
     });
   }, [range]);
 }
 
 // Returns the samples within a time window.
-function part(data: Metrics, zoom: Window | undefined): Pick<Metrics, 't' | 'series'> {
+function part(data: LiveFigures, zoom: Window | undefined): Pick<LiveFigures, 't' | 'series'> {
   if (!zoom) return data;
   const from = data.t.findIndex((at) => at >= zoom.from);
   const to = data.t.findLastIndex((at) => at <= zoom.to);
@@ -58,7 +59,7 @@ function part(data: Metrics, zoom: Window | undefined): Pick<Metrics, 't' | 'ser
   return { t: data.t.slice(from, to + 1), series: Object.fromEntries(Object.entries(data.series).map(([name, values]) => [name, values.slice(from, to + 1)])) };
 }
 
-function marksOf(data: Marks | undefined): Mark[] {
+function marksOf(data: LiveMarks | undefined): Mark[] {
   if (!data) return [];
   return [...data.releases.map(({ at }) => ({ at, kind: 'release' })), ...data.leaders.map(({ at }) => ({ at, kind: 'leader' }))];
 }

@@ -1,6 +1,7 @@
 import { useMutation } from '@tanstack/react-query';
 import { GitCompareArrows } from 'lucide-react';
-import { compareNodes, type Compared } from '../../api/cluster';
+import { compareNodes } from '../../api/cluster';
+import type { NodesComparison } from '../../api/generated';
 import { NamespaceName } from '../../app/namespace';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
@@ -10,7 +11,7 @@ import { Failure, Strip } from '../../ui/states';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
 
-function Found({ data }: { data: Compared }) {
+function Found({ data }: { data: NodesComparison }) {
   const t = useT();
   const answered = data.nodes.filter((node) => node.ok).length;
   const silent = data.nodes
@@ -49,7 +50,7 @@ function Found({ data }: { data: Compared }) {
                     <ConfigLink ns={namespaceId || 'public'} group={groupName ?? ''} dataId={name} />
                   )}
                   <span className="block text-xs text-fg-3">
-                    {t.nodes.kinds[kind]} · <NamespaceName id={namespaceId} /> › {groupName}
+                    {t.nodes.kinds[kind === 'config' ? kind : 'service']} · <NamespaceName id={namespaceId} /> › {groupName}
                   </span>
                 </span>
               ),

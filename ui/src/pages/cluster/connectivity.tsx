@@ -1,11 +1,11 @@
-import type { ClusterNode } from '../../api/cluster';
+import type { NodesState } from '../../api/generated';
 import { useT } from '../../i18n';
 import { Card } from '../../ui/page';
 import { State } from '../../ui/status';
 import { levels } from './levels';
 
 /** Shows each node's view of every other node. A network partition appears as rows that differ. */
-export function NodeConnectivity({ nodes }: { nodes: ClusterNode[] }) {
+export function NodeConnectivity({ nodes }: { nodes: NodesState[] }) {
   const t = useT();
   if (nodes.length < 2) return null;
   const word = (state: string) => t.nodes.states[state as 'UP'] ?? state;

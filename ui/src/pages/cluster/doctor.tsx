@@ -1,7 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { CircleCheck, Download, RefreshCw } from 'lucide-react';
 import { useState } from 'react';
-import { bundleAddress, examine, type Finding } from '../../api/doctor';
+import { bundleAddress, examine } from '../../api/doctor';
+import type { DoctorFinding } from '../../api/generated';
 import { alarmsKey, listAlarms } from '../../api/reliability';
 import { useDownload } from '../../app/download';
 import { mayGlobal, useMe } from '../../app/server';
@@ -19,7 +20,7 @@ import { severityStyles } from '../alarms/severity';
 import { checks } from './doctor.zh';
 
 /** Converts findings into alarms. Nodes with the same finding share one alarm. */
-function entriesOf(findings: Finding[], language: string): Entry[] {
+function entriesOf(findings: DoctorFinding[], language: string): Entry[] {
   const merged = new Map<string, Entry>();
   for (const { check, severity, node, text, cure, params } of findings) {
     const translated = language === 'zh' ? checks[check] : undefined;
@@ -31,7 +32,7 @@ function entriesOf(findings: Finding[], language: string): Entry[] {
   return [...merged.values()];
 }
 
-function Report({ findings, at }: { findings: Finding[]; at: number }) {
+function Report({ findings, at }: { findings: DoctorFinding[]; at: number }) {
   const t = useT();
   const { language } = useStore(settings);
   const [showAll, setShowAll] = useState(false);

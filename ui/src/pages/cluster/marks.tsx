@@ -1,4 +1,4 @@
-import type { Marks } from '../../api/overview';
+import type { LiveMarks } from '../../api/generated';
 import { NamespaceName } from '../../app/namespace';
 import { useT } from '../../i18n';
 import { absolute } from '../../lib/time';
@@ -8,7 +8,7 @@ import { Badge } from '../../ui/status';
 import { KindBadge } from '../configs/history';
 
 /** Lists the chart annotations, with links. */
-export function MarkList({ marks }: { marks: Marks }) {
+export function MarkList({ marks }: { marks: LiveMarks }) {
   const t = useT();
   const texts = t.overview.marks;
   const rows = [

@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Crown, GitCompareArrows } from 'lucide-react';
-import { clusterKey, getCluster, type Cluster, type ClusterNode } from '../../api/cluster';
+import { clusterKey, getCluster } from '../../api/cluster';
+import type { NodesCluster, NodesState } from '../../api/generated';
 import { useT } from '../../i18n';
 import { bytes, duration, number } from '../../lib/time';
 import { Card, Facts, PageHead } from '../../ui/page';
@@ -12,7 +13,7 @@ import { CompareNow } from './compared';
 import { levels } from './levels';
 import { NodeConnectivity } from './connectivity';
 
-function NodeCard({ node, alone }: { node: ClusterNode; alone: boolean }) {
+function NodeCard({ node, alone }: { node: NodesState; alone: boolean }) {
   const t = useT();
   const { load, raft, distro } = node;
   return (
@@ -55,7 +56,7 @@ function NodeCard({ node, alone }: { node: ClusterNode; alone: boolean }) {
   );
 }
 
-function Sync({ nodes }: { nodes: ClusterNode[] }) {
+function Sync({ nodes }: { nodes: NodesState[] }) {
   const t = useT();
   const rows = nodes.flatMap((node) => (node.distro?.peers ?? []).map((peer) => ({ ...peer, from: node.address })));
   if (!rows.length) return null;
@@ -75,7 +76,7 @@ function Sync({ nodes }: { nodes: ClusterNode[] }) {
   );
 }
 
-function Sentence({ data }: { data: Cluster }) {
+function Sentence({ data }: { data: NodesCluster }) {
   const t = useT();
   const { raft, divergence, answered } = data;
   const diverged = divergence ?? [];

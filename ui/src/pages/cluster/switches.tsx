@@ -1,7 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { Pencil } from 'lucide-react';
 import { useState } from 'react';
-import { getSwitches, putSwitch, type NamedValue } from '../../api/session';
+import type { RegistrySwitchLine } from '../../api/generated';
+import { getSwitches, putSwitch } from '../../api/session';
 import { mayGlobal, useMe } from '../../app/server';
 import { SaveDialog } from '../../form/dialog';
 import { SelectField, TextField } from '../../form/fields';
@@ -43,7 +44,7 @@ function valuesOf(stored: unknown) {
   return { value: scalar(stored) ? String(stored) : '', min: String(min), max: String(max), factor: String(factor) };
 }
 
-function Change({ one: { name, value: stored }, onClose }: { one: NamedValue; onClose: () => void }) {
+function Change({ one: { name, value: stored }, onClose }: { one: RegistrySwitchLine; onClose: () => void }) {
   const t = useT();
   const words = t.switches;
   const minimum = minimums[name];
@@ -90,8 +91,8 @@ function Change({ one: { name, value: stored }, onClose }: { one: NamedValue; on
 export function SwitchesPage() {
   const t = useT();
   const me = useMe();
-  const [edited, setEdited] = useState<NamedValue>();
-  const query = useQuery<NamedValue[]>({ queryKey: ['switches'], queryFn: getSwitches });
+  const [edited, setEdited] = useState<RegistrySwitchLine>();
+  const query = useQuery<RegistrySwitchLine[]>({ queryKey: ['switches'], queryFn: getSwitches });
   const writes = mayGlobal(me, 'switches', 'w');
   return (
     <>

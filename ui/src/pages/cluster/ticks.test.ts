@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { ApiError } from '../../api/errors';
-import type { Metrics } from '../../api/overview';
+import type { LiveFigures } from '../../api/generated';
 import { append, appendTick, oneNodeLoader } from './ticks';
 
-const none: Metrics = { node: 'n', step: 5000, t: [], series: {}, units: {} };
+const none: LiveFigures = { node: 'n', step: 5000, t: [], series: {}, units: {} };
 
 test('the first ticks of a server that has just started are shown', () => {
   const one = append(none, 5000, { cpu: 0.5 }, 900)!;
@@ -14,7 +14,7 @@ test('the first ticks of a server that has just started are shown', () => {
 });
 
 test('what is older than the span goes, and a moment comes once', () => {
-  let data: Metrics = none;
+  let data: LiveFigures = none;
   for (let t = 5000; t <= 100_000; t += 5000) data = append(data, t, { cpu: t }, 30)!;
   expect(data.t).toEqual([75_000, 80_000, 85_000, 90_000, 95_000, 100_000]);
   expect(data.series.cpu).toEqual(data.t);

@@ -1,10 +1,10 @@
-import type { AttributeChange } from '../../api/preview';
+import type { ServiceAttributeChange } from '../../api/generated';
 import { useT } from '../../i18n';
 import { Facts } from '../../ui/page';
 import { attributeName } from '../preview/words';
 
 /** Lists differences in the type, application, tags and description of a config. */
-export function AttributeChanges({ changes = [] }: { changes: AttributeChange[] | undefined }) {
+export function AttributeChanges({ changes = [] }: { changes: ServiceAttributeChange[] | undefined }) {
   const t = useT();
   if (!changes.length) return null;
   const items = changes.map(

@@ -1,7 +1,8 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { previewGray, type ConfigName } from '../../api/config';
 import { ApiError } from '../../api/errors';
-import { isAutomatic, rolloutQuery, type Rollout } from '../../api/rollouts';
+import type { ListenersRollout } from '../../api/generated';
+import { isAutomatic, rolloutQuery } from '../../api/rollouts';
 import { useFieldErrors } from '../../form/errors';
 import type { Form } from '../../form/form';
 import { useT } from '../../i18n';
@@ -20,7 +21,7 @@ import { Partial } from './listenerstab';
 export const byAddress = new Intl.Collator('en', { numeric: true }).compare;
 
 /** Describes a rollout's target. */
-export function audienceText(t: Dictionary, { addresses, tag, rule }: Pick<Rollout, 'addresses' | 'tag' | 'rule'>): string {
+export function audienceText(t: Dictionary, { addresses, tag, rule }: Pick<ListenersRollout, 'addresses' | 'tag' | 'rule'>): string {
   if (tag) return t.rollouts.to.tag(tag);
   if (!addresses) return t.rollouts.to.label((JSON.parse(rule) as { expr: string }).expr);
   const audience = audienceOf(addresses);

@@ -1,4 +1,5 @@
-import type { ConfigRow, Policy } from '../../api/config';
+import type { Policy } from '../../api/config';
+import type { ConfigsConfigRow } from '../../api/generated';
 import { useNamespaceNames, useNamespaces } from '../../app/namespace';
 import { may, useMe } from '../../app/server';
 import { SaveDialog } from '../../form/dialog';
@@ -21,11 +22,11 @@ export function PolicySelect({ form, policies = allPolicies }: { form: Form<{ po
 
 interface Props {
   ns: string;
-  chosen: { rows: Pick<ConfigRow, 'id' | 'groupName' | 'dataId'>[] } | Extract<Chosen, { all: number }>;
+  chosen: { rows: Pick<ConfigsConfigRow, 'id' | 'groupName' | 'dataId'>[] } | Extract<Chosen, { all: number }>;
   onClose: () => void;
 }
 
-type Row = Pick<ConfigRow, 'id' | 'groupName' | 'dataId'>;
+type Row = Pick<ConfigsConfigRow, 'id' | 'groupName' | 'dataId'>;
 const noRows: Row[] = [];
 
 type Item = Record<'groupName' | 'dataId' | 'asGroup' | 'asDataId', string>;

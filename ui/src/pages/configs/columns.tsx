@@ -1,6 +1,6 @@
 import { useNavigate } from '@tanstack/react-router';
 import { Ellipsis } from 'lucide-react';
-import type { ConfigRow } from '../../api/config';
+import type { ConfigsConfigRow } from '../../api/generated';
 import { NamespaceName } from '../../app/namespace';
 import type { Dictionary } from '../../i18n/dictionary';
 import { bytes, number } from '../../lib/time';
@@ -12,11 +12,11 @@ import type { Column } from '../../ui/table';
 import { Time } from '../../ui/time';
 
 interface Actions {
-  onClone: (rows: ConfigRow[]) => void;
-  onDelete: (rows: ConfigRow[]) => void;
+  onClone: (rows: ConfigsConfigRow[]) => void;
+  onDelete: (rows: ConfigsConfigRow[]) => void;
 }
 
-function RowMenu({ row, t, onClone, onDelete }: { row: ConfigRow; t: Dictionary } & Actions) {
+function RowMenu({ row, t, onClone, onDelete }: { row: ConfigsConfigRow; t: Dictionary } & Actions) {
   const navigate = useNavigate();
   const params = { ns: row.namespaceId || 'public', group: row.groupName, name: row.dataId };
   const why = row.may === 'r' && t.configs.needs(`${params.ns}:${row.groupName}:config/${row.dataId}`);
@@ -38,7 +38,7 @@ function RowMenu({ row, t, onClone, onDelete }: { row: ConfigRow; t: Dictionary 
   );
 }
 
-export function configColumns(t: Dictionary, everywhere: boolean, find: string | undefined, actions: Actions): Column<ConfigRow>[] {
+export function configColumns(t: Dictionary, everywhere: boolean, find: string | undefined, actions: Actions): Column<ConfigsConfigRow>[] {
   return [
     {
       key: 'dataId',

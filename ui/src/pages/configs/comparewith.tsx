@@ -1,7 +1,8 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { ArrowLeftRight } from 'lucide-react';
 import { useState } from 'react';
-import { configKeys, getFull, queryConfigs, type ConfigFull, type ConfigName } from '../../api/config';
+import { configKeys, getFull, queryConfigs, type ConfigName } from '../../api/config';
+import type { ConfigsConfigOne } from '../../api/generated';
 import { useNamespaceNames, useNamespaces } from '../../app/namespace';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
@@ -68,14 +69,14 @@ function Picker({ config, onChoose }: { config: ConfigName; onChoose: (other: Co
 }
 
 // The attributes of a config, in the form in which the server compares them.
-const attributesOf = (config: ConfigFull): Record<string, string> => ({
+const attributesOf = (config: ConfigsConfigOne): Record<string, string> => ({
   type: config.type || 'text',
   appName: config.appName?.trim() ?? '',
   tags: [...new Set(config.configTags?.split(',').filter(Boolean))].sort().join(','),
   desc: config.desc?.trim() ?? '',
 });
 
-const attributeChanges = (from: ConfigFull, to: ConfigFull) =>
+const attributeChanges = (from: ConfigsConfigOne, to: ConfigsConfigOne) =>
   Object.entries(attributesOf(from))
     .map(([name, before]) => ({ name, before, after: attributesOf(to)[name]! }))
     .filter(({ before, after }) => before !== after);

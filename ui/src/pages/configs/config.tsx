@@ -2,7 +2,8 @@ import { useQuery } from '@tanstack/react-query';
 import { Link, useNavigate } from '@tanstack/react-router';
 import { Copy, Download, Ellipsis, Eye, EyeOff, GitCompareArrows, Pencil, Search, Trash2 } from 'lucide-react';
 import { useMemo, useRef, useState } from 'react';
-import { configKeys, convergenceQuery, exportAddress, getFull, listenerInterval, type ConfigFull } from '../../api/config';
+import { configKeys, convergenceQuery, exportAddress, getFull, listenerInterval } from '../../api/config';
+import type { ConfigsConfigOne } from '../../api/generated';
 import { useAddress, usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { secretsIn } from '../../lib/secrets';
@@ -58,7 +59,7 @@ function Content({ config, onCursor }: Pick<CardsProps, 'config' | 'onCursor'>) 
 }
 
 interface CardsProps {
-  config: ConfigFull;
+  config: ConfigsConfigOne;
   secret: boolean;
   hidden: boolean;
   onHide: (hidden: boolean) => void;
@@ -145,7 +146,7 @@ function ContentCards({ config, secret, hidden, onHide, onCursor }: CardsProps) 
   );
 }
 
-function Actions({ config, line, onClone, onDelete }: { config: ConfigFull; line: number; onClone: () => void; onDelete: () => void }) {
+function Actions({ config, line, onClone, onDelete }: { config: ConfigsConfigOne; line: number; onClone: () => void; onDelete: () => void }) {
   const t = useT();
   const { ns, group, name } = usePath();
   const writes = config.may !== 'r';
@@ -191,7 +192,7 @@ function Actions({ config, line, onClone, onDelete }: { config: ConfigFull; line
   );
 }
 
-function Body({ config }: { config: ConfigFull }) {
+function Body({ config }: { config: ConfigsConfigOne }) {
   const t = useT();
   const { ns, group, name } = usePath();
   const [search, change] = useAddress();

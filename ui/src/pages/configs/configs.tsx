@@ -2,7 +2,8 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link, useNavigate } from '@tanstack/react-router';
 import { Download, FilePlus, FileCog, Trash2, Upload } from 'lucide-react';
 import { useState } from 'react';
-import { configKeys, configList, exportAddress, listenerInterval, matching, queryConfigs, type ConfigRow } from '../../api/config';
+import { configKeys, configList, exportAddress, listenerInterval, matching, queryConfigs } from '../../api/config';
+import type { ConfigsConfigRow } from '../../api/generated';
 import { isEverywhere, LookEverywhere } from '../../app/everywhere';
 import { useAddress, usePath } from '../../app/query';
 import { may, useMe } from '../../app/server';
@@ -95,7 +96,7 @@ export function ConfigsPage() {
           query={query}
           needs="config"
           columns={configColumns(t, everywhere, search.content, { onClone: (rows) => setCloning({ rows }), onDelete: (rows) => setDeleting({ rows }) })}
-          rowKey={(row: ConfigRow) => row.id}
+          rowKey={(row: ConfigsConfigRow) => row.id}
           nameOf={(row) => row.dataId}
           detail={(row) => <Preview ns={row.namespaceId || ns} row={row} />}
           filtered={filtered}

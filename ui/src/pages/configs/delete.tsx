@@ -1,11 +1,11 @@
-import type { ConfigRow } from '../../api/config';
+import type { ConfigsConfigRow } from '../../api/generated';
 import { useT } from '../../i18n';
 import { PlanDialog } from '../bulk/plan';
 import type { Chosen } from './selection';
 
 interface Props {
   ns: string;
-  chosen: { rows: Pick<ConfigRow, 'groupName' | 'dataId' | 'md5'>[] } | Extract<Chosen, { all: number }>;
+  chosen: { rows: Pick<ConfigsConfigRow, 'groupName' | 'dataId' | 'md5'>[] } | Extract<Chosen, { all: number }>;
   /** Closes the dialog automatically after the deletion. */
   leave?: boolean;
   onClose: () => void;

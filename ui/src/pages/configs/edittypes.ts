@@ -1,4 +1,4 @@
-import type { ConfigFull, Gray } from '../../api/config';
+import type { ConfigsConfigOne, ConfigsGrayOne } from '../../api/generated';
 import { typeOf } from '../../lib/lint/check';
 
 /** The state of the config when editing began. */
@@ -14,10 +14,10 @@ export interface Base {
   user: string;
   listeners: number;
   /** The running rollouts. */
-  gray: Gray[];
+  gray: ConfigsGrayOne[];
 }
 
-export function baseOf(config: ConfigFull): Base {
+export function baseOf(config: ConfigsConfigOne): Base {
   return {
     exists: true,
     md5: config.md5 ?? '',

@@ -1,6 +1,7 @@
 import { SlidersHorizontal } from 'lucide-react';
 import { Popover } from 'radix-ui';
-import { agoes, type Facet, type FacetName } from '../../api/config';
+import { agoes, type FacetName } from '../../api/config';
+import type { ListsFacet } from '../../api/generated';
 import { useServer } from '../../app/server';
 import { useAddress, useTyped, type Search } from '../../app/query';
 import { useT } from '../../i18n';
@@ -14,7 +15,7 @@ export const filterNames = ['q', 'id', 'group', 'app', 'type', 'tags', 'desc', '
 
 export const isFiltered = (search: Search) => filterNames.some((name) => search[name]);
 
-type Facets = Record<FacetName, Facet[]> | undefined;
+type Facets = Partial<Record<FacetName, ListsFacet[]>> | undefined;
 
 function FacetSelect({
   label,
@@ -24,7 +25,7 @@ function FacetSelect({
 }: {
   label: string;
   value: string;
-  facets?: Facet[] | undefined;
+  facets?: ListsFacet[] | undefined;
   onChange: (value: string) => void;
 }) {
   const t = useT();

@@ -2,8 +2,9 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Contrast, Eye, Pencil, Undo2 } from 'lucide-react';
 import { useState } from 'react';
-import { getFull, maskToken, publish, revealWhole, type ConfigFull, type ConfigName, type Gray } from '../../api/config';
-import { isAutomatic, rolloutQuery, staleAfter, statusInterval, type Guard, type Holding, type Rollout, type RolloutStatus } from '../../api/rollouts';
+import { getFull, maskToken, publish, revealWhole, type ConfigName } from '../../api/config';
+import type { ConfigsConfigOne, ConfigsGrayOne, ConfigsRolloutOne, ListenersHolding, ListenersRollout } from '../../api/generated';
+import { isAutomatic, rolloutQuery, staleAfter, statusInterval, type Guard } from '../../api/rollouts';
 import { useAction } from '../../app/mutate';
 import { usePending } from '../../app/pending';
 import { usePreviewedWrite } from '../../app/preview';
@@ -37,11 +38,11 @@ import { Outdated, RolloutActions, RolloutDiff, RolloutShares } from './rollouta
 import { rolloutTagRule } from './rules';
 import { useMayReveal } from './secrets';
 
-const nameOf = (config: ConfigFull): ConfigName => ({ ns: config.namespaceId || 'public', group: config.groupName, dataId: config.dataId });
+const nameOf = (config: ConfigsConfigOne): ConfigName => ({ ns: config.namespaceId || 'public', group: config.groupName, dataId: config.dataId });
 
 // Starts a rollout or, with from, changes the content of a running one. The write is based on the config as of when
 // the dialog opened.
-function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; from: Gray | undefined; onClose: () => void }) {
+function StartDialog({ config: opened, from, onClose }: { config: ConfigsConfigOne; from: ConfigsGrayOne | undefined; onClose: () => void }) {
   const t = useT();
   const [config] = useState(opened);
   const at = nameOf(config);
@@ -179,7 +180,17 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
   );
 }
 
-function RolloutCard({ config, rollout, guard, onEdit }: { config: ConfigFull; rollout: Rollout; guard: Guard | undefined; onEdit: (gray: Gray) => void }) {
+function RolloutCard({
+  config,
+  rollout,
+  guard,
+  onEdit,
+}: {
+  config: ConfigsConfigOne;
+  rollout: ListenersRollout;
+  guard: Guard | undefined;
+  onEdit: (gray: ConfigsGrayOne) => void;
+}) {
   const t = useT();
   const gray = config.gray.find((one) => one.name === rollout.name);
   if (!gray) return null;
@@ -205,14 +216,14 @@ function RolloutCard({ config, rollout, guard, onEdit }: { config: ConfigFull; r
   );
 }
 
-function Holders({ clients, rollouts, truncated, health }: RolloutStatus) {
+function Holders({ clients, rollouts, truncated, health }: ConfigsRolloutOne) {
   const t = useT();
   const [text, setText] = useState('');
   const words = (name: string) => {
     const rollout = rollouts.find((one) => one.name === name);
     return !rollout ? t.gray.formal : rollouts.length > 1 ? `${t.rollouts.fresh} · ${audienceText(t, rollout)}` : t.rollouts.fresh;
   };
-  const columns: Column<Holding>[] = [
+  const columns: Column<ListenersHolding>[] = [
     { key: 'ip', title: t.listeners.client, cell: (row) => <span className="font-mono text-xs wrap-anywhere">{row.ip || row.address}</span> },
     {
       key: 'has',
@@ -231,7 +242,7 @@ function Holders({ clients, rollouts, truncated, health }: RolloutStatus) {
     { key: 'agent', title: 'SDK', wide: true, width: '24%', cell: (row) => <span className="wrap-anywhere">{row.agent || '–'}</span> },
   ];
   const wanted = text.trim().toLowerCase();
-  const rank = (one: Holding) => (one.state === 'behind' ? 0 : one.gets ? 1 : 2);
+  const rank = (one: ListenersHolding) => (one.state === 'behind' ? 0 : one.gets ? 1 : 2);
   const rows = clients.filter((one) => `${one.ip} ${one.app}`.toLowerCase().includes(wanted)).sort((a, b) => rank(a) - rank(b) || byAddress(a.ip, b.ip));
   return (
     <Card flush title={t.rollouts.whoHas} actions={<SearchInput label={t.rollouts.find} value={text} onChange={setText} />}>
@@ -264,9 +275,9 @@ function Waiting({ at }: { at: ConfigName }) {
 }
 
 /** Shows a config's rollouts and the version that each client has. */
-export function GrayTab({ config }: { config: ConfigFull }) {
+export function GrayTab({ config }: { config: ConfigsConfigOne }) {
   const t = useT();
-  const [writing, setWriting] = useState<{ from?: Gray }>();
+  const [writing, setWriting] = useState<{ from?: ConfigsGrayOne }>();
   const running = config.gray.length > 0;
   const query = useQuery(rolloutQuery(nameOf(config))); // RolloutStrip polls it
   const beta = query.data?.rollouts.find((one) => one.name === 'beta');
@@ -307,7 +318,7 @@ export function GrayTab({ config }: { config: ConfigFull }) {
 }
 
 /** Reports a running rollout, or its rollback. It appears on every tab, so that the layout does not shift. */
-export function RolloutStrip({ config }: { config: ConfigFull }) {
+export function RolloutStrip({ config }: { config: ConfigsConfigOne }) {
   const t = useT();
   const [search] = useAddress();
   const at = nameOf(config);

@@ -1,4 +1,5 @@
-import type { Cause, Health, InstanceHealth, RolloutStatus, Stopped } from '../../api/rollouts';
+import type { ConfigsRolloutOne, RolloutConfigStop, RolloutHealthReport, RolloutInstanceHealth } from '../../api/generated';
+import type { Cause } from '../../api/rollouts';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
 import { ServiceLink } from '../../ui/link';
@@ -20,7 +21,7 @@ const levels = {
   unconfirmed: 'unknown',
 } as const;
 const verdictLevels = { healthy: 'ok', failing: 'bad', unknown: 'warn' } as const;
-const byState = (a: InstanceHealth, b: InstanceHealth) => worstFirst.indexOf(a.state) - worstFirst.indexOf(b.state);
+const byState = (a: RolloutInstanceHealth, b: RolloutInstanceHealth) => worstFirst.indexOf(a.state) - worstFirst.indexOf(b.state);
 
 // Only an instance of the new version can lack a guard. The health of any other unmatched client is merely unknown.
 const stateName = (t: Dictionary, state: keyof typeof levels, canary: boolean) => t.guard.states[state === 'unguarded' && !canary ? 'unknown' : state];
@@ -29,7 +30,17 @@ const stateLook = (state: keyof typeof levels, canary: boolean) =>
   state === 'unguarded' && canary ? ({ level: 'warn', className: 'text-warn' } as const) : { level: levels[state] };
 
 // A canary that has not failed must not look healthy while the verdict is unknown.
-function InstanceState({ health, state, canary, count }: { health: Health | undefined; state: keyof typeof levels; canary: boolean; count?: number }) {
+function InstanceState({
+  health,
+  state,
+  canary,
+  count,
+}: {
+  health: RolloutHealthReport | undefined;
+  state: keyof typeof levels;
+  canary: boolean;
+  count?: number;
+}) {
   const t = useT();
   const shown = state === 'healthy' && canary && health?.verdict === 'unknown' ? 'unconfirmed' : state;
   return (
@@ -44,17 +55,17 @@ export const causeText = (t: Dictionary, { reason = '', addresses = '', message 
   t.guard.causes[reason]?.(addresses, message.replace(/^[^:]*(: |$)/, ''), message) ?? message;
 
 /** Explains why a rollout is paused. An automatic rollout can pause without a failure. */
-export function pauseText(t: Dictionary, { guard, progress }: Pick<RolloutStatus, 'guard' | 'progress'> = {}): string {
+export function pauseText(t: Dictionary, { guard, progress }: Pick<ConfigsRolloutOne, 'guard' | 'progress'> = {}): string {
   return guard?.stopped && !progress ? t.guard.paused(failureText(t, guard.stopped)) : `${t.auto.paused} ${causeText(t, progress ?? {})}`;
 }
 
 /** Names the instances that made the guard stop a rollout, and how they failed. */
-export function failureText({ guard }: Dictionary, { addresses, fault = '', pathError }: Stopped): string {
+export function failureText({ guard }: Dictionary, { addresses, fault = '', pathError }: RolloutConfigStop): string {
   const reason = guard.reasons[fault];
   return reason ? guard.withReason(addresses, reason, pathError && guard.pathError(pathError)) : addresses;
 }
 
-function Detail({ instance: one, sharesHost }: { instance: InstanceHealth; sharesHost: boolean }) {
+function Detail({ instance: one, sharesHost }: { instance: RolloutInstanceHealth; sharesHost: boolean }) {
   const t = useT().guard;
   const reason = one.reason ? t.reasons[one.reason] : one.state === 'healthy' ? t.unchecked : t.states[one.state];
   return (
@@ -67,7 +78,7 @@ function Detail({ instance: one, sharesHost }: { instance: InstanceHealth; share
   );
 }
 
-function Side({ title, health, canary }: { title: string; health: Health; canary: boolean }) {
+function Side({ title, health, canary }: { title: string; health: RolloutHealthReport; canary: boolean }) {
   const t = useT();
   const tally = canary ? health.canary : health.others;
   const states = (['failed', 'healthy', 'pending', 'unguarded'] as const).filter((state) => tally[state] > 0);
@@ -95,7 +106,7 @@ function Side({ title, health, canary }: { title: string; health: Health; canary
 }
 
 /** Shows the health of the instances that use a config, by version. rollouts is the number of running rollouts. */
-export function HealthCard({ health, rollouts }: { health: Health | undefined; rollouts: number }) {
+export function HealthCard({ health, rollouts }: { health: RolloutHealthReport | undefined; rollouts: number }) {
   const t = useT();
   if (!health?.instances.length && !health?.verdict) return null;
   return (
@@ -113,7 +124,7 @@ export function HealthCard({ health, rollouts }: { health: Health | undefined; r
 }
 
 /** A column with the health of each listener's instance, or of its worst instance if it has several. */
-export function healthColumn<T extends { ip: string; app: string }>(t: Dictionary, health: Health | undefined): Column<T> {
+export function healthColumn<T extends { ip: string; app: string }>(t: Dictionary, health: RolloutHealthReport | undefined): Column<T> {
   const instances = health?.instances.toSorted(byState);
   return {
     key: 'health',

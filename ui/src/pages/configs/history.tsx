@@ -1,7 +1,8 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { RotateCcw, Undo2 } from 'lucide-react';
 import { useState } from 'react';
-import { configKeys, getFull, getVersion, listVersions, receivedContent, restore, type ConfigFull, type Version } from '../../api/config';
+import { configKeys, getFull, getVersion, listVersions, receivedContent, restore } from '../../api/config';
+import type { ConfigRelease, ConfigsConfigOne } from '../../api/generated';
 import { client } from '../../app/client';
 import { usePreviewedWrite } from '../../app/preview';
 import { useAddress, usePaging, usePath } from '../../app/query';
@@ -25,12 +26,19 @@ import { PreviewDialog } from '../preview/preview';
 import { AttributeChanges } from './attributes';
 import { offerRepair } from './repair';
 
-const levels: Record<Version['kind'], Level> = { create: 'ok', publish: 'info', remove: 'bad', gray: 'gray', gray_remove: 'unknown', baseline: 'unknown' };
+const levels: Record<ConfigRelease['kind'], Level> = {
+  create: 'ok',
+  publish: 'info',
+  remove: 'bad',
+  gray: 'gray',
+  gray_remove: 'unknown',
+  baseline: 'unknown',
+};
 
 // Names a version by its time. For a baseline, only the time of its replacement is known.
-const timeOf = (t: Dictionary, { kind, at }: Version) => (kind === 'baseline' ? t.history.before(absolute(at)) : absolute(at));
+const timeOf = (t: Dictionary, { kind, at }: ConfigRelease) => (kind === 'baseline' ? t.history.before(absolute(at)) : absolute(at));
 
-export function KindBadge({ version }: { version: Pick<Version, 'kind'> & Partial<Version> }) {
+export function KindBadge({ version }: { version: Pick<ConfigRelease, 'kind'> & Partial<ConfigRelease> }) {
   const t = useT();
   // Without previousMd5, as in the marks of a chart, the step of a rollout is unknown.
   const { kind, previousMd5, promoted } = version;
@@ -46,7 +54,7 @@ export function KindBadge({ version }: { version: Pick<Version, 'kind'> & Partia
   return <Badge level={levels[version.kind] ?? 'unknown'}>{step ? t.history.steps[step] : (t.history.kinds[version.kind] ?? version.kind)}</Badge>;
 }
 
-function Entry({ version, on, onChoose }: { version: Version; on: boolean; onChoose: () => void }) {
+function Entry({ version, on, onChoose }: { version: ConfigRelease; on: boolean; onChoose: () => void }) {
   const t = useT();
   const note = noteOf(version, t.guard.failedOn);
   return (
@@ -75,7 +83,10 @@ function Entry({ version, on, onChoose }: { version: Version; on: boolean; onCho
 }
 
 // Converts a config version to a change history row.
-function rowOf({ namespaceId, groupName, dataId }: ConfigFull, { nid, at, kind, grayName, previousMd5, promoted = false, user, address, note }: Version): Row {
+function rowOf(
+  { namespaceId, groupName, dataId }: ConfigsConfigOne,
+  { nid, at, kind, grayName, previousMd5, promoted = false, user, address, note }: ConfigRelease,
+): Row {
   const action = kind === 'remove' || kind === 'gray_remove' ? 'delete' : previousMd5 ? 'update' : 'create';
   const head = {
     id: `config-${nid}`,
@@ -93,7 +104,17 @@ function rowOf({ namespaceId, groupName, dataId }: ConfigFull, { nid, at, kind, 
 }
 
 // Compares a version with its predecessor or with the current content.
-function Compare({ config, nid, onRestore, onUndo }: { config: ConfigFull; nid: string; onRestore: () => void; onUndo: (version: Version) => void }) {
+function Compare({
+  config,
+  nid,
+  onRestore,
+  onUndo,
+}: {
+  config: ConfigsConfigOne;
+  nid: string;
+  onRestore: () => void;
+  onUndo: (version: ConfigRelease) => void;
+}) {
   const t = useT();
   const { ns, group, name } = usePath();
   const [search, change] = useAddress();
@@ -156,7 +177,7 @@ function Compare({ config, nid, onRestore, onUndo }: { config: ConfigFull; nid: 
   );
 }
 
-function RestoreDialog({ config: known, nid, onClose }: { config: ConfigFull; nid: string; onClose: () => void }) {
+function RestoreDialog({ config: known, nid, onClose }: { config: ConfigsConfigOne; nid: string; onClose: () => void }) {
   const t = useT();
   const { ns, group, name } = usePath();
   const at = { ns, group, dataId: name };
@@ -190,7 +211,7 @@ function RestoreDialog({ config: known, nid, onClose }: { config: ConfigFull; ni
 }
 
 /** Lists all versions of a config and the changes in each. */
-export function HistoryTab({ config }: { config: ConfigFull }) {
+export function HistoryTab({ config }: { config: ConfigsConfigOne }) {
   const t = useT();
   const { ns, group, name } = usePath();
   const at = { ns, group, dataId: name };

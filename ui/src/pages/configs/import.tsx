@@ -2,7 +2,8 @@ import { useQuery } from '@tanstack/react-query';
 import { Link, useNavigate } from '@tanstack/react-router';
 import { FileUp, Upload } from 'lucide-react';
 import { useState } from 'react';
-import { importConfigs, previewImport, type ImportPlan, type PlanItem, type Policy } from '../../api/config';
+import { importConfigs, previewImport, type Policy } from '../../api/config';
+import type { ConfigsImportPlan, ConfigsPlannedItem } from '../../api/generated';
 import type { Step } from '../../api/http';
 import type { SecretsChoice } from '../../api/preview';
 import { useConsent } from '../../app/consent';
@@ -29,9 +30,9 @@ import { Table, type Column } from '../../ui/table';
 import { PreviewView } from '../preview/preview';
 import { PolicySelect } from './clone';
 
-const levels: Record<PlanItem['state'], Level> = { new: 'ok', same: 'unknown', different: 'warn' };
+const levels: Record<ConfigsPlannedItem['state'], Level> = { new: 'ok', same: 'unknown', different: 'warn' };
 
-function effect(t: Dictionary, item: PlanItem, policy: Policy): string {
+function effect(t: Dictionary, item: ConfigsPlannedItem, policy: Policy): string {
   if (!item.may) return t.transfer.effects.refused;
   if (item.state === 'new') return t.transfer.effects.create;
   if (policy === 'ABORT') return t.transfer.effects.stop;
@@ -82,7 +83,7 @@ function Drop({ busy, step, onFile }: { busy: boolean; step: Step | undefined; o
   );
 }
 
-function planColumns(t: Dictionary, policy: Policy): Column<PlanItem>[] {
+function planColumns(t: Dictionary, policy: Policy): Column<ConfigsPlannedItem>[] {
   return [
     {
       key: 'dataId',
@@ -107,7 +108,7 @@ function planColumns(t: Dictionary, policy: Policy): Column<PlanItem>[] {
   ];
 }
 
-function Skipped({ files }: { files: ImportPlan['skipped'] }) {
+function Skipped({ files }: { files: ConfigsImportPlan['skipped'] }) {
   const t = useT();
   return (
     <Strip>
@@ -121,13 +122,13 @@ function Skipped({ files }: { files: ImportPlan['skipped'] }) {
   );
 }
 
-async function loadPlan(t: Dictionary, ns: string, file: File, tell: (step: Step) => void, secrets?: SecretsChoice): Promise<ImportPlan> {
+async function loadPlan(t: Dictionary, ns: string, file: File, tell: (step: Step) => void, secrets?: SecretsChoice): Promise<ConfigsImportPlan> {
   const plan = await previewImport(ns, file, tell, secrets);
   return plan.preview ? { ...plan, preview: await withEditorCheck(t, plan.preview) } : plan;
 }
 
 /** Asks about the secrets that the import would give an earlier value, and previews the import that keeps them. */
-function useSecrets(ns: string, file: File, plan: ImportPlan, policy: Policy) {
+function useSecrets(ns: string, file: File, plan: ConfigsImportPlan, policy: Policy) {
   const t = useT();
   const created = new Set(plan.items.filter((item) => item.state === 'new').map((item) => `${item.groupName}/${item.dataId}`));
   const earlier = (plan.preview?.earlierSecrets ?? []).filter((one) => policy === 'OVERWRITE' || created.has(`${one.groupName}/${one.name}`));
@@ -149,7 +150,7 @@ function useSecrets(ns: string, file: File, plan: ImportPlan, policy: Policy) {
   };
 }
 
-function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: () => void }) {
+function Plan({ plan, file, onAgain }: { plan: ConfigsImportPlan; file: File; onAgain: () => void }) {
   const t = useT();
   const { ns } = usePath();
   const navigate = useNavigate();

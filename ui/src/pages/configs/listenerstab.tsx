@@ -1,9 +1,9 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { BellRing, Radio } from 'lucide-react';
-import { configKeys, convergenceQuery, listenerInterval, repush, type ConfigFull, type Convergence, type Listener } from '../../api/config';
+import { configKeys, convergenceQuery, listenerInterval, repush } from '../../api/config';
+import type { ConfigsConfigOne, ConfigsConvergence, ListenersRow, PeersAnswer } from '../../api/generated';
 import { rolloutQuery, statusInterval } from '../../api/rollouts';
-import type { Answering } from '../../api/types';
 import { useAction } from '../../app/mutate';
 import { useAddress, usePath } from '../../app/query';
 import { useT } from '../../i18n';
@@ -24,8 +24,8 @@ import { HealthCard, healthColumn } from './health';
 import { hasJavaClients, hasRepairableFormat, RepairOffer } from './repair';
 
 /** Returns the listener table's columns. over adds a config column, for lists that span several configs. */
-export function listenerColumns(t: Dictionary, over = false): Column<Listener>[] {
-  const config: Column<Listener> = { key: 'config', title: t.listeners.config, wide: true, width: '40%', cell: (row) => <ConfigCell row={row} /> };
+export function listenerColumns(t: Dictionary, over = false): Column<ListenersRow>[] {
+  const config: Column<ListenersRow> = { key: 'config', title: t.listeners.config, wide: true, width: '40%', cell: (row) => <ConfigCell row={row} /> };
   return [
     {
       key: 'client',
@@ -63,7 +63,7 @@ export function listenerColumns(t: Dictionary, over = false): Column<Listener>[]
 }
 
 // Shows a listener's version. For an outdated listener, it names the history version and links to the changes that the listener is missing.
-function Held({ row }: { row: Listener }) {
+function Held({ row }: { row: ListenersRow }) {
   const t = useT();
   const nid = /^h(\d+)$/.exec(row.version)?.[1];
   if (row.state !== 'behind' || !row.md5)
@@ -97,7 +97,7 @@ function Held({ row }: { row: Listener }) {
 }
 
 /** Lists clients that probably want this config but request a different name. */
-function Misses({ rows }: { rows: Listener[] }) {
+function Misses({ rows }: { rows: ListenersRow[] }) {
   const t = useT();
   const columns = listenerColumns(t, true).filter((column) => column.key !== 'since');
   return (
@@ -109,7 +109,7 @@ function Misses({ rows }: { rows: Listener[] }) {
 }
 
 /** Warns about nodes that did not respond, if there are any. */
-export function Partial({ nodes }: { nodes: Answering[] | null | undefined }) {
+export function Partial({ nodes }: { nodes: PeersAnswer[] | null | undefined }) {
   const t = useT();
   const silent = nodes?.filter((node) => !node.ok) ?? [];
   if (!silent.length) return null;
@@ -117,7 +117,7 @@ export function Partial({ nodes }: { nodes: Answering[] | null | undefined }) {
 }
 
 // Shows how many clients have the content. That is no success while instances fail, so the bar is then not green.
-function Bar({ counts, failing }: { counts: Convergence['counts']; failing: boolean }) {
+function Bar({ counts, failing }: { counts: ConfigsConvergence['counts']; failing: boolean }) {
   const t = useT();
   const parts = [
     ['current', counts.current, failing ? 'bg-fg-3' : 'bg-ok'],
@@ -142,7 +142,7 @@ function Bar({ counts, failing }: { counts: Convergence['counts']; failing: bool
 }
 
 /** Lists a config's listeners and the version that each one has. */
-export function ListenersTab({ config }: { config: ConfigFull }) {
+export function ListenersTab({ config }: { config: ConfigsConfigOne }) {
   const t = useT();
   const { ns, group, name } = usePath();
   const at = { ns, group, dataId: name };
@@ -159,7 +159,7 @@ export function ListenersTab({ config }: { config: ConfigFull }) {
   const users = useUsers().data;
   const readers = users?.items.filter((user) => !user.listens) ?? [];
   const why = !config.may.includes('w') && t.configs.mayNot;
-  const columns: Column<Listener>[] = [
+  const columns: Column<ListenersRow>[] = [
     ...listenerColumns(t).toSpliced(1, 0, healthColumn(t, health)),
     { key: 'version', title: t.listeners.has, wide: true, width: '10rem', cell: (row) => <Held row={row} /> },
     {

@@ -1,7 +1,8 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Eye, EyeOff } from 'lucide-react';
 import { useEffect, useState, type ComponentProps } from 'react';
-import { maskToken, mergeEdit, type Choice, type ConfigName, type MergedEdit } from '../../api/config';
+import { maskToken, mergeEdit, type Choice, type ConfigName } from '../../api/config';
+import type { ApplyMergedEdit } from '../../api/generated';
 import { withoutSecrets } from '../../app/finding';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
@@ -28,7 +29,7 @@ interface Props {
   onMerged: (content: string, published: string) => void;
 }
 
-type Conflict = MergedEdit['conflicts'][number];
+type Conflict = ApplyMergedEdit['conflicts'][number];
 
 function Side({ title, lines, on, onChoose }: { title: string; lines: string[]; on: boolean; onChoose: () => void }) {
   const t = useT();

@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import { configKeys, getFull, type ConfigRow } from '../../api/config';
+import { configKeys, getFull } from '../../api/config';
+import type { ConfigsConfigRow } from '../../api/generated';
 import { useT } from '../../i18n';
 import { secretsIn } from '../../lib/secrets';
 import { settings } from '../../lib/settings';
@@ -11,7 +12,7 @@ import { Loaded } from '../../ui/states';
 const shownLines = 20;
 
 /** Shows the start of a config, with secrets masked as on its detail page. */
-export function Preview({ ns, row }: { ns: string; row: ConfigRow }) {
+export function Preview({ ns, row }: { ns: string; row: ConfigsConfigRow }) {
   const t = useT();
   const at = { ns, group: row.groupName, dataId: row.dataId };
   const query = useQuery({ queryKey: [...configKeys.one(at), 'preview', row.md5], queryFn: () => getFull(at) });

@@ -1,6 +1,7 @@
 import { Pause, Play } from 'lucide-react';
 import { useState } from 'react';
-import { configOf, halt, staleAfter, type Progress, type Rollout } from '../../api/rollouts';
+import type { ListenersRollout, RolloutProgress } from '../../api/generated';
+import { configOf, halt, staleAfter } from '../../api/rollouts';
 import { useAction } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { duration } from '../../lib/time';
@@ -22,10 +23,10 @@ const looks = {
   ahead: ['unknown', 'border-line'],
 } as const;
 
-function PauseOrResume({ rollout, paused }: { rollout: Rollout; paused: boolean }) {
+function PauseOrResume({ rollout, paused }: { rollout: ListenersRollout; paused: boolean }) {
   const t = useT();
   const at = configOf(rollout);
-  const [resuming, setResuming] = useState<Rollout>();
+  const [resuming, setResuming] = useState<ListenersRollout>();
   const pause = useAction({ run: () => halt(at), stale: staleAfter(at) });
   return (
     <>
@@ -44,7 +45,7 @@ function PauseOrResume({ rollout, paused }: { rollout: Rollout; paused: boolean 
 }
 
 /** Shows the stages of an automatic rollout, or its outcome. rollout is undefined after the end. */
-export function ProgressCard({ progress, rollout }: { progress: Progress; rollout: Rollout | undefined }) {
+export function ProgressCard({ progress, rollout }: { progress: RolloutProgress; rollout: ListenersRollout | undefined }) {
   const t = useT();
   const { state, stages, share, stageSeconds } = progress;
   const names = [...stages.map((stage) => (stage ? `${stage}%` : t.auto.canaries)), t.auto.promotion];

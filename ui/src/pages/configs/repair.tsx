@@ -1,14 +1,14 @@
 import { Wrench } from 'lucide-react';
 import type { ConfigName } from '../../api/config';
-import type { Effect } from '../../api/preview';
-import { checkRepair, halt, repair, rolloutQuery, staleAfter, type Recovery, type RolloutStatus } from '../../api/rollouts';
+import type { ConfigsRolloutOne, RolloutRecovery, ServiceEffect } from '../../api/generated';
+import { checkRepair, halt, repair, rolloutQuery, staleAfter } from '../../api/rollouts';
 import { useAction } from '../../app/mutate';
 import { texts, useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Strip } from '../../ui/states';
 import { complain, say } from '../../ui/toast';
 
-export const hasJavaClients = (status: RolloutStatus | undefined) => Boolean(status?.clients.some((one) => one.agent.includes('Java')));
+export const hasJavaClients = (status: ConfigsRolloutOne | undefined) => Boolean(status?.clients.some((one) => one.agent.includes('Java')));
 
 /** Reports whether a config's type or extension names a format that the server can repair. */
 export const hasRepairableFormat = (type: string | null | undefined, dataId: string) =>
@@ -20,7 +20,7 @@ async function isRepairable(at: ConfigName): Promise<boolean> {
 }
 
 /** Offers a repair after a write that returned the Java clients of configs to earlier content, unless they need a restart. */
-export async function offerRepair(effects: Effect[]): Promise<void> {
+export async function offerRepair(effects: ServiceEffect[]): Promise<void> {
   const found = new Map<string, ConfigName>();
   for (const { kind, action, type, clients, warnings, namespaceId: ns = '', groupName: group = '', name: dataId } of effects) {
     if (warnings?.some(({ key }) => key === 'removed_keys')) continue; // a repair does not reset these keys
@@ -54,7 +54,7 @@ export function RepairOffer({ at, why }: Props) {
 }
 
 /** Names the canaries that still fail after a rollback. */
-export function RecoveryStrip({ at, why, recovery }: Props & { recovery: Recovery }) {
+export function RecoveryStrip({ at, why, recovery }: Props & { recovery: RolloutRecovery }) {
   const t = useT().repair;
   const action = useAction({ run: () => halt(at), done: t.stopped, stale: staleAfter(at) });
   return (

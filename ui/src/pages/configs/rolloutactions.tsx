@@ -1,10 +1,11 @@
 import { useQuery } from '@tanstack/react-query';
 import { CheckCheck, TrendingUp, Undo2 } from 'lucide-react';
 import { useState } from 'react';
-import { getFull, promoteGray, removeGray, type ConfigFull, type Gray } from '../../api/config';
+import { getFull, promoteGray, removeGray } from '../../api/config';
 import { ApiError } from '../../api/errors';
+import type { ConfigsConfigOne, ConfigsGrayOne, ListenersRollout } from '../../api/generated';
 import { perform } from '../../api/preview';
-import { configOf, rolloutQuery, staleAfter, adjustRollout, type Rollout } from '../../api/rollouts';
+import { configOf, rolloutQuery, staleAfter, adjustRollout } from '../../api/rollouts';
 import { client } from '../../app/client';
 import { useFailureGate } from '../../app/failure';
 import { usePreviewedWrite } from '../../app/preview';
@@ -21,7 +22,7 @@ import { audienceIn, audienceText, targetValues, useTarget } from './audience';
 import { offerRepair } from './repair';
 
 interface Props {
-  rollout: Rollout;
+  rollout: ListenersRollout;
   onClose: () => void;
 }
 
@@ -29,7 +30,7 @@ interface Props {
  * Shows how many listeners have the rollout's content. alone means that this is the only rollout, so the rest have the
  * stable version.
  */
-export function RolloutShares({ rollout: { have, total, chosen }, alone }: { rollout: Rollout; alone: boolean }) {
+export function RolloutShares({ rollout: { have, total, chosen }, alone }: { rollout: ListenersRollout; alone: boolean }) {
   const t = useT();
   if (!total) return <p className="text-sm text-fg-2">{t.rollouts.noListeners}</p>;
   const part = (name: string, count: number, more = '') => ({ name, share: (count / total) * 100, note: t.rollouts.listeners(count) + more });
@@ -44,7 +45,7 @@ export function RolloutShares({ rollout: { have, total, chosen }, alone }: { rol
   );
 }
 
-export function RolloutDiff({ config, gray, className }: { config: ConfigFull; gray: Gray; className: string }) {
+export function RolloutDiff({ config, gray, className }: { config: ConfigsConfigOne; gray: ConfigsGrayOne; className: string }) {
   const t = useT();
   return (
     <CodeDiff
@@ -59,7 +60,7 @@ export function RolloutDiff({ config, gray, className }: { config: ConfigFull; g
   );
 }
 
-export function Outdated({ gray }: { gray: Gray }) {
+export function Outdated({ gray }: { gray: ConfigsGrayOne }) {
   const t = useT();
   return gray.outdated && <Strip>{gray.baseMd5 ? t.errorKeys.gray_outdated : t.gray.baseUnknown}</Strip>;
 }
@@ -171,10 +172,10 @@ function RollBackDialog(props: Props) {
 }
 
 /** The Adjust, Promote and Roll back buttons of a rollout. */
-export function RolloutActions({ rollout }: { rollout: Rollout }) {
+export function RolloutActions({ rollout }: { rollout: ListenersRollout }) {
   const t = useT();
   // A dialog captures the rollout when it opens, and its write is conditional on that state.
-  const [open, setOpen] = useState<{ Shown: typeof AdjustDialog; seen: Rollout }>();
+  const [open, setOpen] = useState<{ Shown: typeof AdjustDialog; seen: ListenersRollout }>();
   const show = (Shown: typeof AdjustDialog) => () => setOpen({ Shown, seen: rollout });
   const why = rollout.may === 'r' && t.configs.mayNot;
   return (

@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import { rolloutsQuery, type Rollout } from '../../api/rollouts';
+import type { ListenersRollout } from '../../api/generated';
+import { rolloutsQuery } from '../../api/rollouts';
 import { useNamespaceNames } from '../../app/namespace';
 import { may, useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';
@@ -12,7 +13,7 @@ import { Time } from '../../ui/time';
 import { audienceText } from './audience';
 import { RolloutActions, RolloutShares } from './rolloutactions';
 
-const configId = (one: Rollout) => `${one.namespaceId} ${one.groupName} ${one.dataId}`;
+const configId = (one: ListenersRollout) => `${one.namespaceId} ${one.groupName} ${one.dataId}`;
 
 /** Renders the running config rollouts as list items. An empty ns selects all namespaces. */
 export function ConfigRollouts({ ns }: { ns: string }) {

@@ -1,6 +1,7 @@
 import { Eye, LockKeyhole } from 'lucide-react';
 import { useState } from 'react';
-import { maskToken, reveal, type ConfigFull, type ConfigName } from '../../api/config';
+import { maskToken, reveal, type ConfigName } from '../../api/config';
+import type { ConfigsConfigOne } from '../../api/generated';
 import { useAction } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { Button, IconButton } from '../../ui/button';
@@ -8,15 +9,15 @@ import { CopyButton } from '../../ui/copybutton';
 import { Dialog } from '../../ui/dialog';
 import { Strip } from '../../ui/states';
 
-const nameOf = (config: ConfigFull): ConfigName => ({ ns: config.namespaceId, group: config.groupName, dataId: config.dataId });
+const nameOf = (config: ConfigsConfigOne): ConfigName => ({ ns: config.namespaceId, group: config.groupName, dataId: config.dataId });
 
 /** Returns a function that gives the reason why the user cannot reveal a config's secrets, or false. */
 export function useMayReveal() {
   const t = useT();
-  return (config: ConfigFull) => !config.reveal && t.secrets.mayNot(`${config.namespaceId}:${config.groupName}:reveal/${config.dataId}`);
+  return (config: ConfigsConfigOne) => !config.reveal && t.secrets.mayNot(`${config.namespaceId}:${config.groupName}:reveal/${config.dataId}`);
 }
 
-function Secret({ config, line, path }: { config: ConfigFull; line: number; path: string }) {
+function Secret({ config, line, path }: { config: ConfigsConfigOne; line: number; path: string }) {
   const t = useT();
   const [value, setValue] = useState<string>();
   const action = useAction({
@@ -46,7 +47,7 @@ function Secret({ config, line, path }: { config: ConfigFull; line: number; path
 }
 
 /** Notes that the server has masked secrets, and lets the user reveal them individually. */
-export function SecretsStrip({ config }: { config: ConfigFull }) {
+export function SecretsStrip({ config }: { config: ConfigsConfigOne }) {
   const t = useT();
   const mayNot = useMayReveal();
   const [open, setOpen] = useState(false);

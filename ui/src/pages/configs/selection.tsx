@@ -1,6 +1,7 @@
 import { Copy, Download, Tags, Trash2 } from 'lucide-react';
 import { maxPlanned } from '../../api/bulk';
-import { configList, exportAddress, matching, type ConfigPage, type ConfigRow } from '../../api/config';
+import { configList, exportAddress, matching } from '../../api/config';
+import type { ConfigsConfigRow, ConfigsConfigsPage } from '../../api/generated';
 import { isEverywhere } from '../../app/everywhere';
 import { useKept, type Search } from '../../app/query';
 import { may, useMe } from '../../app/server';
@@ -8,25 +9,25 @@ import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 
 /** The target of a bulk action: the given configs, or all configs that match the list's filter. */
-export type Chosen = { rows: ConfigRow[] } | { all: number; filter: ReturnType<typeof matching> };
+export type Chosen = { rows: ConfigsConfigRow[] } | { all: number; filter: ReturnType<typeof matching> };
 
 export const countOf = (chosen: Chosen) => ('rows' in chosen ? chosen.rows.length : chosen.all);
 
 interface Kept {
   /** Identifies the list that the selection belongs to. Any other list starts with an empty selection. */
   of: string;
-  rows: ReadonlyMap<string, ConfigRow>;
+  rows: ReadonlyMap<string, ConfigsConfigRow>;
   /** True if all matches on all pages are selected. */
   all: boolean;
 }
 
 /** Tracks the selection across the pages of the list, and restores it when the user navigates back. */
-export function useSelection(ns: string, search: Search, page: ConfigPage | undefined) {
+export function useSelection(ns: string, search: Search, page: ConfigsConfigsPage | undefined) {
   const [kept, keep] = useKept<Kept>('configs', { of: '', rows: new Map(), all: false });
   const { pageNo: _page, pageSize: _size, sort: _sort, order: _order, ...list } = configList(ns, search);
   const of = JSON.stringify(list);
   const here = new Map(page?.pageItems.map((row) => [row.id, row]));
-  const rows = kept.of === of ? kept.rows : new Map<string, ConfigRow>();
+  const rows = kept.of === of ? kept.rows : new Map<string, ConfigsConfigRow>();
   const total = page?.totalCount ?? 0;
   const all = kept.of === of && kept.all && total > 0;
   return {

@@ -2,7 +2,8 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Plus, Signpost } from 'lucide-react';
 import { useState } from 'react';
-import { dnsKeys, listZones, type ZoneSummary } from '../../api/dns';
+import { dnsKeys, listZones } from '../../api/dns';
+import type { DomainsZoneView } from '../../api/generated';
 import { useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { number } from '../../lib/time';
@@ -17,10 +18,10 @@ import { OffStrip, useDnsState, usePolling } from './state';
 import { isLoopback } from './values';
 import { ZoneForm } from './zoneform';
 
-function Zones({ zones }: { zones: ZoneSummary[] }) {
+function Zones({ zones }: { zones: DomainsZoneView[] }) {
   const t = useT();
   if (!zones.length) return <Blank icon={Signpost} title={t.dns.noZones} text={t.dns.noZonesText} />;
-  const name = (zone: ZoneSummary) => (
+  const name = (zone: DomainsZoneView) => (
     <div className="flex flex-wrap items-center gap-x-2">
       <Link to="/dns/$name" params={{ name: zone.name }} className={`${linkLook} font-medium wrap-anywhere`}>
         {zone.name}

@@ -1,7 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { Search } from 'lucide-react';
 import { useEffect } from 'react';
-import { dnsKeys, lookUp, type Answer, type AnswerLine } from '../../api/dns';
+import { dnsKeys, lookUp } from '../../api/dns';
+import type { DomainsAnswerLine, DomainsLookupView } from '../../api/generated';
 import { useAddress } from '../../app/query';
 import { SelectField, TextField } from '../../form/fields';
 import { useForm } from '../../form/form';
@@ -19,7 +20,7 @@ import { literal, recordTypes } from './values';
 const types = [...recordTypes.filter((type) => type !== 'SERVICE'), 'SOA'];
 const mono = (text: string) => <span className="font-mono text-xs wrap-anywhere">{text}</span>;
 
-function Lines({ label, lines }: { label: string; lines: AnswerLine[] }) {
+function Lines({ label, lines }: { label: string; lines: DomainsAnswerLine[] }) {
   const t = useT();
   if (!lines.length) return null;
   return (
@@ -39,7 +40,7 @@ function Lines({ label, lines }: { label: string; lines: AnswerLine[] }) {
   );
 }
 
-function Result({ answer: { rcode, records, additional, foreign, cause } }: { answer: Answer }) {
+function Result({ answer: { rcode, records, additional, foreign, cause } }: { answer: DomainsLookupView }) {
   const t = useT();
   const meanings: Record<string, string> = { ...t.dns.rcodes, NOERROR: t.dns.found(records.length) };
   return (

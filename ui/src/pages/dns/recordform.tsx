@@ -1,4 +1,5 @@
-import { addRecord, deleteRecord, dnsKeys, getZone, updateRecord, type DnsRecord, type RecordType, type Zone } from '../../api/dns';
+import { addRecord, deleteRecord, dnsKeys, getZone, updateRecord, type RecordType, type Zone } from '../../api/dns';
+import type { DomainsRecordView } from '../../api/generated';
 import { useAction } from '../../app/mutate';
 import { NamespaceSelect, ServiceInput } from '../../app/references';
 import { SaveDialog } from '../../form/dialog';
@@ -19,12 +20,12 @@ type PartName = keyof typeof noParts;
 // Returns the form field of each part of a record's value. The last part is named value, and so shows the server's errors.
 const partNames = (type: RecordType) => partsOf[type].map((_, i, all) => (i === all.length - 1 ? 'value' : `part${i}`) as PartName);
 
-const partValues = (type: RecordType, record?: DnsRecord) => {
+const partValues = (type: RecordType, record?: DomainsRecordView) => {
   const parts = record?.type === type ? splitValue(type, record.value) : initialParts(type);
   return { ...noParts, ...Object.fromEntries(partNames(type).map((name, i) => [name, parts[i] ?? ''])) };
 };
 
-const valuesOf = (record?: DnsRecord) => ({
+const valuesOf = (record?: DomainsRecordView) => ({
   name: record?.name ?? '',
   type: record?.type ?? 'A',
   ...partValues(record?.type ?? 'A', record),
@@ -116,7 +117,7 @@ function AliasFields({ form }: { form: Form<Values> }) {
 }
 
 /** Adds a record, or edits the given record. */
-export function RecordForm({ zone, record, onClose }: { zone: Zone; record?: DnsRecord | undefined; onClose: () => void }) {
+export function RecordForm({ zone, record, onClose }: { zone: Zone; record?: DomainsRecordView | undefined; onClose: () => void }) {
   const t = useT();
   const form = useForm({
     initial: valuesOf(record),
@@ -184,7 +185,7 @@ export function RecordForm({ zone, record, onClose }: { zone: Zone; record?: Dns
   );
 }
 
-export function DeleteRecord({ zone, record, onClose }: { zone: Zone; record: DnsRecord; onClose: () => void }) {
+export function DeleteRecord({ zone, record, onClose }: { zone: Zone; record: DomainsRecordView; onClose: () => void }) {
   const t = useT();
   const action = useAction({ run: () => deleteRecord({ zone: zone.name }, record.id), done: t.dns.recordDeleted, stale: [dnsKeys.all], then: onClose });
   return (

@@ -1,7 +1,8 @@
 import { useNavigate } from '@tanstack/react-router';
 import { Ellipsis, Pencil, Search, Trash2 } from 'lucide-react';
 import { useMemo } from 'react';
-import type { DnsRecord, Zone } from '../../api/dns';
+import type { Zone } from '../../api/dns';
+import type { DomainsRecordView } from '../../api/generated';
 import { NamespaceName } from '../../app/namespace';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { useT } from '../../i18n';
@@ -19,7 +20,7 @@ import { useDnsState } from './state';
 import { fullName, matches, recordTypes, splitValue } from './values';
 
 const { compare } = new Intl.Collator('en', { numeric: true });
-const byName = (a: DnsRecord, b: DnsRecord) =>
+const byName = (a: DomainsRecordView, b: DomainsRecordView) =>
   Number(b.name === '@') - Number(a.name === '@') || compare(a.name, b.name) || compare(a.type, b.type) || compare(a.value, b.value);
 
 function Alias({ value }: { value: string }) {
@@ -48,7 +49,7 @@ function Name({ name, zone }: { name: string; zone: string }) {
 
 // Shows a record's value together with its weight, networks and health check, because a phone has no room for more
 // columns.
-function Value({ record: { type, value, weight, networks, check, failing, cause } }: { record: DnsRecord }) {
+function Value({ record: { type, value, weight, networks, check, failing, cause } }: { record: DomainsRecordView }) {
   const t = useT();
   return (
     <div className="flex flex-wrap items-center gap-x-3 gap-y-0.5 text-xs wrap-anywhere">
@@ -68,17 +69,17 @@ function Value({ record: { type, value, weight, networks, check, failing, cause 
 
 interface Props {
   zone: Zone;
-  onEdit: (record: DnsRecord) => void;
-  onDelete: (record: DnsRecord) => void;
+  onEdit: (record: DomainsRecordView) => void;
+  onDelete: (record: DomainsRecordView) => void;
 }
 
-function useColumns({ zone, onEdit, onDelete }: Props): Column<DnsRecord>[] {
+function useColumns({ zone, onEdit, onDelete }: Props): Column<DomainsRecordView>[] {
   const t = useT();
   const navigate = useNavigate();
   const enabled = useDnsState()?.enabled;
-  const lookUp = ({ name, type }: DnsRecord) =>
+  const lookUp = ({ name, type }: DomainsRecordView) =>
     void navigate({ to: '/dns', search: { name: fullName(name, zone.name), type: type === 'SERVICE' ? 'A' : type } });
-  const actions = (record: DnsRecord) => (
+  const actions = (record: DomainsRecordView) => (
     <Menu
       trigger={
         <IconButton label={t.configs.actionsOf(`${record.name} ${record.type} ${record.value.slice(0, 60)}`)} icon={Ellipsis} className="align-middle" />

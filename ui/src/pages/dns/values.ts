@@ -1,4 +1,5 @@
-import type { DnsRecord, DnsState, RecordType } from '../../api/dns';
+import type { RecordType } from '../../api/dns';
+import type { DomainsRecordView, DomainsStateView } from '../../api/generated';
 import type { Dictionary } from '../../i18n/dictionary';
 
 /** One field of a record's value. */
@@ -74,7 +75,7 @@ export function fullName(name: string, zone: string): string {
 }
 
 /** Reports whether a record contains every word of a filter. */
-export function matches(record: DnsRecord, zone: string, filter: string): boolean {
+export function matches(record: DomainsRecordView, zone: string, filter: string): boolean {
   const text = [record.name, fullName(record.name, zone), record.value, record.networks, record.check].join(' ').toLowerCase();
   return filter
     .toLowerCase()
@@ -88,7 +89,7 @@ export const literal = { autoCapitalize: 'none', className: 'wrap-anywhere [&_in
 export const isLoopback = (address: string) => address.startsWith('127.') || address === '::1';
 
 /** Returns a dig command that queries this node. If the node listens on all addresses, the command uses the page's host. */
-export function digCommand({ bindAddress, port }: Pick<DnsState, 'bindAddress' | 'port'>, pageHost: string, name: string): string {
+export function digCommand({ bindAddress, port }: Pick<DomainsStateView, 'bindAddress' | 'port'>, pageHost: string, name: string): string {
   const server = ['', '0.0.0.0', '::'].includes(bindAddress) ? pageHost.replace(/[[\]]/g, '') : bindAddress;
   const word = /^[\w.-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`;
   return `dig @${server} -p ${port} ${/^[-+@]/.test(name) ? '-q ' : ''}${word}`;

@@ -2,7 +2,8 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Download, Ellipsis, Plus, Settings, Signpost, Trash2, Upload } from 'lucide-react';
 import { useState } from 'react';
-import { dnsKeys, exportZone, getZone, type DnsRecord, type Zone } from '../../api/dns';
+import { dnsKeys, exportZone, getZone, type Zone } from '../../api/dns';
+import type { DomainsRecordView } from '../../api/generated';
 import { useAction } from '../../app/mutate';
 import { usePath } from '../../app/query';
 import { useT } from '../../i18n';
@@ -20,7 +21,8 @@ import { OffStrip, usePolling } from './state';
 import { DeleteZone, ZoneForm } from './zoneform';
 import { ZoneImport } from './zoneimport';
 
-type Open = { dialog: 'settings' | 'import' | 'deleteZone' } | { dialog: 'record'; record?: DnsRecord } | { dialog: 'deleteRecord'; record: DnsRecord };
+type Open =
+  { dialog: 'settings' | 'import' | 'deleteZone' } | { dialog: 'record'; record?: DomainsRecordView } | { dialog: 'deleteRecord'; record: DomainsRecordView };
 
 function Crumbs() {
   return (

@@ -1,5 +1,6 @@
 import { useNavigate } from '@tanstack/react-router';
-import { createZone, deleteZone, dnsKeys, getZone, updateZone, type ZoneSummary } from '../../api/dns';
+import { createZone, deleteZone, dnsKeys, getZone, updateZone } from '../../api/dns';
+import type { DomainsZoneView } from '../../api/generated';
 import { client } from '../../app/client';
 import { useAction } from '../../app/mutate';
 import { SaveDialog } from '../../form/dialog';
@@ -12,7 +13,7 @@ import { Confirm } from '../../ui/confirm';
 import { domainRule, networksRule, ttlRule } from './rules';
 import { literal, networkList } from './values';
 
-const valuesOf = (zone?: ZoneSummary) => ({
+const valuesOf = (zone?: DomainsZoneView) => ({
   zone: zone?.name ?? '',
   ttl: String(zone?.ttl ?? 60),
   networks: zone?.networks?.join(', ') ?? '',
@@ -22,7 +23,7 @@ const valuesOf = (zone?: ZoneSummary) => ({
 const paramsOf = ({ ttl, networks, comment }: ReturnType<typeof valuesOf>) => ({ ttl, networks: networkList(networks), comment });
 
 /** Creates a zone, or edits the settings of the given zone. */
-export function ZoneForm({ zone, onClose }: { zone?: ZoneSummary; onClose: () => void }) {
+export function ZoneForm({ zone, onClose }: { zone?: DomainsZoneView; onClose: () => void }) {
   const t = useT();
   const navigate = useNavigate();
   const form = useForm({
@@ -60,7 +61,7 @@ export function ZoneForm({ zone, onClose }: { zone?: ZoneSummary; onClose: () =>
 }
 
 /** Deletes a zone, unless it differs from the zone that the confirmation describes. */
-export function DeleteZone({ zone, onClose }: { zone: ZoneSummary; onClose: () => void }) {
+export function DeleteZone({ zone, onClose }: { zone: DomainsZoneView; onClose: () => void }) {
   const t = useT();
   const navigate = useNavigate();
   const action = useAction({

@@ -1,7 +1,8 @@
 import { FileUp, X } from 'lucide-react';
 import { useRef, useState } from 'react';
-import { dnsKeys, getZone, importZone, type Imported, type ZoneRef } from '../../api/dns';
+import { dnsKeys, getZone, importZone, type ZoneRef } from '../../api/dns';
 import { ApiError } from '../../api/errors';
+import type { ZonesReport } from '../../api/generated';
 import { client } from '../../app/client';
 import { SaveDialog } from '../../form/dialog';
 import { AreaField, CheckField, SelectField } from '../../form/fields';
@@ -41,7 +42,7 @@ function Remarks({ title, lines }: { title: string; lines: string[] | undefined 
   );
 }
 
-function Counts({ counts }: { counts: Imported }) {
+function Counts({ counts }: { counts: ZonesReport }) {
   const t = useT();
   return (
     <div role="status">
@@ -62,8 +63,8 @@ function Counts({ counts }: { counts: Imported }) {
 export function ZoneImport({ zone, onClose }: { zone: string; onClose: () => void }) {
   const t = useT();
   const picker = useRef<HTMLInputElement>(null);
-  const [previewed, setPreviewed] = useState<{ source: Source; ref: ZoneRef; counts: Imported }>();
-  const form = useForm<Source, unknown, Imported | undefined>({
+  const [previewed, setPreviewed] = useState<{ source: Source; ref: ZoneRef; counts: ZonesReport }>();
+  const form = useForm<Source, unknown, ZonesReport | undefined>({
     initial: { text: '', file: undefined, mode: 'merge', skipUnsupported: false },
     raw: ['text'],
     rules: ({ text, file }) => ({ text: !file && !text.trim() && t.dns.missing(t.dns.file) }),

@@ -3,7 +3,8 @@ import { Link } from '@tanstack/react-router';
 import { BellRing, Check, Info, Power, X } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
 import { repush } from '../../api/config';
-import { explainConfig, explainService, type ClientConfig, type Explanation, type Use } from '../../api/fleet';
+import { explainConfig, explainService } from '../../api/fleet';
+import type { ClientsUse, ExplainExplanation, ListenersRow } from '../../api/generated';
 import { batch, namingKeys, queryInstances } from '../../api/naming';
 import { useAction } from '../../app/mutate';
 import { useNamespaceNames, useNamespaces } from '../../app/namespace';
@@ -25,14 +26,14 @@ const marks = { yes: [Check, 'text-ok'], no: [X, 'text-bad'], note: [Info, 'text
 // The keys of all queries that show a client's state.
 const stale = [['why'], ['client'], ['clients'], ['listeners'], ['config'], ['instances'], ['services']];
 
-const has = (said: Explanation | undefined, ...reasons: string[]) => Boolean(said?.steps?.some((step) => reasons.includes(step.reason)));
+const has = (said: ExplainExplanation | undefined, ...reasons: string[]) => Boolean(said?.steps?.some((step) => reasons.includes(step.reason)));
 
 /** Lists the steps of the server's diagnosis. */
-function Steps({ query }: { query: UseQueryResult<Explanation> }) {
+function Steps({ query }: { query: UseQueryResult<ExplainExplanation> }) {
   const t = useT();
   // Omit the login step, because the console specifies no user, and the similar names, which are shown separately
   // with links.
-  const shown = (said: Explanation) =>
+  const shown = (said: ExplainExplanation) =>
     (said.steps ?? []).filter((step) => step.reason !== 'login' && !(step.reason === 'elsewhere' && (said.similar || has(said, 'missing'))));
   return (
     <Loaded query={query} rows={2}>
@@ -71,7 +72,7 @@ function Verdict({ title, advice, children }: { title: string; advice?: string |
   );
 }
 
-function NearConfigs({ row }: { row: ClientConfig }) {
+function NearConfigs({ row }: { row: ListenersRow }) {
   const t = useT();
   const nameOf = useNamespaceNames();
   return (
@@ -97,7 +98,7 @@ function NearConfigs({ row }: { row: ClientConfig }) {
 }
 
 /** Explains why a client has its current version of a config, and how to fix it. */
-export function ConfigAnswer({ row }: { row: ClientConfig }) {
+export function ConfigAnswer({ row }: { row: ListenersRow }) {
   const t = useT();
   const nameOf = useNamespaceNames();
   const me = useMe();
@@ -149,12 +150,12 @@ export function ConfigAnswer({ row }: { row: ClientConfig }) {
   );
 }
 
-function SimilarServices({ all }: { all: NonNullable<Explanation['similar']> }) {
+function SimilarServices({ all }: { all: NonNullable<ExplainExplanation['similar']> }) {
   const t = useT();
   const nameOf = useNamespaceNames();
   return (
     <ul aria-label={t.why.near} className="flex w-full flex-col gap-2 text-sm wrap-anywhere">
-      {all.map(({ namespaceId: ns, groupName: group, name }) => (
+      {all.map(({ namespaceId: ns = 'public', groupName: group = 'DEFAULT_GROUP', name }) => (
         <li key={`${ns}/${group}/${name}`}>
           <Link to="/ns/$ns/services/$group/$name" params={{ ns, group, name }} className={`${linkLook} inline-flex min-h-6 items-center`}>
             {nameOf(ns)} › {group} › {name}
@@ -166,7 +167,7 @@ function SimilarServices({ all }: { all: NonNullable<Explanation['similar']> }) 
 }
 
 /** Returns an instance to service, so that it receives traffic again. */
-function Revive({ use, weightless }: { use: Omit<Use, 'state'>; weightless: boolean }) {
+function Revive({ use, weightless }: { use: Omit<ClientsUse, 'state'>; weightless: boolean }) {
   const t = useT();
   const asked = {
     namespaceId: use.namespaceId,
@@ -198,7 +199,7 @@ function Revive({ use, weightless }: { use: Omit<Use, 'state'>; weightless: bool
  * Explains why callers do or do not receive an instance. Without an instance address, it explains which instances the
  * caller receives.
  */
-export function ServiceAnswer({ use, caller }: { use: Omit<Use, 'state'>; caller?: string }) {
+export function ServiceAnswer({ use, caller }: { use: Omit<ClientsUse, 'state'>; caller?: string }) {
   const t = useT();
   const { language } = useStore(settings);
   const form = useForm({ initial: { caller: '' } });

@@ -1,4 +1,4 @@
-import type { Client, Denial } from '../../api/fleet';
+import type { ClientsClient, ClientsDenial } from '../../api/generated';
 import { useT } from '../../i18n';
 import { Facts } from '../../ui/page';
 import { Time } from '../../ui/time';
@@ -7,19 +7,19 @@ import { ApplicationAdvice } from '../access/applicationlink';
 type Words = ReturnType<typeof useT>['why']['denial'];
 
 /** Says what a client lacks. */
-function describe(words: Words, { user, action, resource, reason, login, endpoint }: Denial) {
+function describe(words: Words, { user, action, resource, reason, login, endpoint }: ClientsDenial) {
   const reasons: Record<string, string | undefined> = words.reasons;
   if (user) return words.lacks(user, words.permission(action, resource));
   return [reasons[reason ?? ''] ?? words.unauthenticated, login, endpoint].filter(Boolean).join(' · ');
 }
 
-const isLogin = (denial: Denial) => denial.resource === 'login';
+const isLogin = (denial: ClientsDenial) => denial.resource === 'login';
 
 /** Returns a client's would-be denials. */
-export const observedOf = (client: Client) => client.denials?.filter((one) => one.observed) ?? [];
+export const observedOf = (client: ClientsClient) => client.denials?.filter((one) => one.observed) ?? [];
 
 /** Says that a client would be denied, for a table row. It is not styled as a problem, because the server may be open on purpose. */
-export function ObservedLine({ client }: { client: Client }) {
+export function ObservedLine({ client }: { client: ClientsClient }) {
   const words = useT().why.denial;
   const reasons = [...new Set(observedOf(client).map((one) => describe(words, one)))];
   if (!reasons.length) return null;
@@ -27,7 +27,7 @@ export function ObservedLine({ client }: { client: Client }) {
 }
 
 /** Lists everything that a client would be denied. */
-export function ObservedDenials({ denials }: { denials: Denial[] }) {
+export function ObservedDenials({ denials }: { denials: ClientsDenial[] }) {
   const words = useT().why.denial;
   return (
     <div className="flex flex-col gap-2 wrap-anywhere">
@@ -45,7 +45,7 @@ export function ObservedDenials({ denials }: { denials: Denial[] }) {
 }
 
 /** The account and the missing permission, for a table row. */
-export function DenialLine({ denial }: { denial: Denial }) {
+export function DenialLine({ denial }: { denial: ClientsDenial }) {
   const words = useT().why.denial;
   if (!denial.resource) return null;
   return (
@@ -58,7 +58,7 @@ export function DenialLine({ denial }: { denial: Denial }) {
 }
 
 /** Explains a client's latest denied request, and how to fix it. */
-export function DenialAnswer({ denial }: { denial: Denial }) {
+export function DenialAnswer({ denial }: { denial: ClientsDenial }) {
   const words = useT().why.denial;
   const { user, resource, action, namespaceName, namespaceId } = denial;
   const advice = [

@@ -1,7 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link, useLocation } from '@tanstack/react-router';
 import { useState, type ReactNode } from 'react';
-import { clientQuery, type Client, type ClientConfig, type ClientFull, type Use } from '../../api/fleet';
+import { clientQuery } from '../../api/fleet';
+import type { ClientsClient, ClientsUse, ConsoleClientView, ListenersRow } from '../../api/generated';
 import { rolloutsQuery } from '../../api/rollouts';
 import { usePath } from '../../app/query';
 import { useT } from '../../i18n';
@@ -53,7 +54,7 @@ const Asked = ({ row, children }: { row: Parameters<typeof StateOf>[0]['row']; c
 
 const joined = (...parts: string[]) => parts.filter(Boolean).join(' · ');
 
-export function ListenerState({ row }: { row: ClientConfig }) {
+export function ListenerState({ row }: { row: ListenersRow }) {
   // A client that a rollout leaves out is up to date, but its owner may still expect the new content.
   const rollouts = useQuery(rolloutsQuery(row.namespaceId)).data?.rollouts;
   const leftOut = rollouts?.some((one) => one.groupName === row.groupName && one.dataId === row.dataId);
@@ -66,7 +67,7 @@ export function ListenerState({ row }: { row: ClientConfig }) {
   );
 }
 
-export function WhyInstance({ row, healthy }: { row: Omit<Use, 'state'>; healthy: boolean }) {
+export function WhyInstance({ row, healthy }: { row: Omit<ClientsUse, 'state'>; healthy: boolean }) {
   return (
     <Why about={joined(row.serviceName, addressOf(row))} healthy={healthy}>
       <ServiceAnswer use={row} />
@@ -75,7 +76,7 @@ export function WhyInstance({ row, healthy }: { row: Omit<Use, 'state'>; healthy
 }
 
 /** Shows the state of an instance or subscription of the client at ip. */
-export function UseState({ row, ip }: { row: Use; ip: string }) {
+export function UseState({ row, ip }: { row: ClientsUse; ip: string }) {
   return (
     <Asked row={row}>
       {row.ip ? (
@@ -91,10 +92,10 @@ export function UseState({ row, ip }: { row: Use; ip: string }) {
 
 const maxAnswers = 3;
 
-function Answers({ client }: { client: ClientFull }) {
+function Answers({ client }: { client: ConsoleClientView }) {
   const t = useT();
   const { ns } = usePath();
-  const { configs, instances, subscriptions, lookups = [] } = client.detail;
+  const { configs = [], instances = [], subscriptions = [], lookups = [] } = client.detail ?? {};
   const all = [
     ...configs
       .filter((row) => !row.optional)
@@ -134,7 +135,7 @@ function Answers({ client }: { client: ClientFull }) {
   );
 }
 
-function ClientAnswers({ client }: { client: Client }) {
+function ClientAnswers({ client }: { client: ClientsClient }) {
   const query = useQuery({ ...clientQuery(client), refetchInterval: 5000 });
   return (
     <Loaded query={query} rows={3}>
@@ -143,7 +144,7 @@ function ClientAnswers({ client }: { client: Client }) {
   );
 }
 
-export function ClientState({ client }: { client: Client }) {
+export function ClientState({ client }: { client: ClientsClient }) {
   if (client.sender && !client.denial) return <ObservedLine client={client} />; // nothing else is known about it
   return (
     <>

@@ -1,6 +1,6 @@
 import { Link } from '@tanstack/react-router';
-import type { Near } from '../../api/config';
-import type { ClientConfig, ClientIdentity, ClientState } from '../../api/fleet';
+import type { ClientIdentity, ClientState } from '../../api/fleet';
+import type { ListenersNear, ListenersRow } from '../../api/generated';
 import { useNamespaceNames } from '../../app/namespace';
 import { usePath } from '../../app/query';
 import { useT } from '../../i18n';
@@ -75,10 +75,10 @@ export function ClientLink({ client, ns }: { client: Named; ns?: string }) {
   );
 }
 
-export const pathOf = (c: Omit<Near, 'differs'>, nameOf: NameOf = String) => `${nameOf(c.namespaceId)} › ${c.groupName} › ${c.dataId}`;
+export const pathOf = (c: Omit<ListenersNear, 'differs'>, nameOf: NameOf = String) => `${nameOf(c.namespaceId)} › ${c.groupName} › ${c.dataId}`;
 
 /** Shows a listener's config. A missing config has no page, so the most similar existing config is linked instead. */
-export function ConfigCell({ row }: { row: ClientConfig }) {
+export function ConfigCell({ row }: { row: ListenersRow }) {
   const t = useT();
   const nameOf = useNamespaceNames();
   const near = row.optional ? undefined : row.near?.[0];

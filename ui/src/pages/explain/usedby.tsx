@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
-import { usersQuery, type User } from '../../api/fleet';
+import { usersQuery } from '../../api/fleet';
+import type { ClientsUser } from '../../api/generated';
 import { usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { number } from '../../lib/time';
@@ -63,7 +64,7 @@ export function UsedBy() {
 }
 
 /** Lists the clients that have read a config but do not listen to it. */
-export function Readers({ users, truncated }: { users: User[]; truncated: boolean }) {
+export function Readers({ users, truncated }: { users: ClientsUser[]; truncated: boolean }) {
   const t = useT();
   const [{ page, size }, setPaging] = useState({ page: 1, size: 20 });
   return (

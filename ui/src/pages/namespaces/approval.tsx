@@ -1,6 +1,7 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import { participantsQuery, type Level, type Participation, type People, type Rights, type Team } from '../../api/teams';
+import type { TeamParticipants, TeamPeople, TeamRights, TeamTeam } from '../../api/generated';
+import { participantsQuery, type Level } from '../../api/teams';
 import { useNamespaceName } from '../../app/namespace';
 import { useApprovalPolicy } from '../../app/policy';
 import { texts, useT } from '../../i18n';
@@ -16,13 +17,13 @@ import type { Staffing } from './staffing';
 export type Levels = Map<string, Level>;
 
 /** Returns a team's permissions in a namespace, including its unsaved level. */
-export function rightsIn(team: Team, ns: string, levels: Levels): Rights {
-  const saved: Rights = team.rights.find((one) => one.namespaceId === ns) ?? { namespaceId: ns, config: '', naming: '' };
+export function rightsIn(team: TeamTeam, ns: string, levels: Levels): TeamRights {
+  const saved: TeamRights = team.rights.find((one) => one.namespaceId === ns) ?? { namespaceId: ns, config: '', naming: '' };
   return { ...saved, config: saved.owner ? 'rw' : (levels.get(team.name) ?? saved.config) };
 }
 
 /** Edits each team's access to the configs of one namespace. */
-export function TeamAccess({ ns, teams, levels, onChange }: { ns: string; teams: Team[]; levels: Levels; onChange: (team: string, level: Level) => void }) {
+export function TeamAccess({ ns, teams, levels, onChange }: { ns: string; teams: TeamTeam[]; levels: Levels; onChange: (team: string, level: Level) => void }) {
   const words = useT().teams;
   const titleOf = useTeamTitles();
   const here = teams.filter((team) => !team.admin && (levels.has(team.name) || team.rights.some((one) => one.namespaceId === ns)));
@@ -66,10 +67,10 @@ export function TeamAccess({ ns, teams, levels, onChange }: { ns: string; teams:
 }
 
 /** Adds the members of unsaved teams to an evaluation that left those teams out, and updates its warning. */
-function withMembers(found: Participation, staffing: Staffing[], approvers: string[], levels: Levels): Participation {
+function withMembers(found: TeamParticipants, staffing: Staffing[], approvers: string[], levels: Levels): TeamParticipants {
   if (!staffing.length) return found;
   const teamsAt = (level: Level) => staffing.filter((one) => (levels.get(one.name) ?? one.rights.config) === level);
-  const add = ({ names, hidden }: People, more: string[]) => ({ names: [...new Set([...names, ...more])].sort(), hidden });
+  const add = ({ names, hidden }: TeamPeople, more: string[]) => ({ names: [...new Set([...names, ...more])].sort(), hidden });
   const isListed = (team: string, user: string) => !approvers.length || approvers.includes(user) || approvers.includes(`team:${team}`);
   const all = {
     submitters: add(
@@ -81,13 +82,13 @@ function withMembers(found: Participation, staffing: Staffing[], approvers: stri
       teamsAt('rw').flatMap((one) => one.members.filter((user) => isListed(one.name, user))),
     ),
   };
-  const count = ({ names, hidden }: People) => names.length + hidden;
+  const count = ({ names, hidden }: TeamPeople) => names.length + hidden;
   if (count(all.approvers) > 1 || all.approvers.names[0]?.startsWith('GROUP_')) return all;
   const key = !count(all.approvers) ? 'no_approver' : count(all.submitters) === 1 ? 'only_author' : 'one_approver';
   return { ...all, warning: { key, message: '' } };
 }
 
-const list = ({ names, hidden }: People) => listed([...(hidden ? [texts().teams.otherUsers(hidden)] : []), ...names]) || texts().teams.nobody;
+const list = ({ names, hidden }: TeamPeople) => listed([...(hidden ? [texts().teams.otherUsers(hidden)] : []), ...names]) || texts().teams.nobody;
 
 /** Shows who can approve the change requests of a team with the Propose level. team is empty for a new team. */
 export function Approvers({ ns, team }: { ns: string; team: string }) {

@@ -1,8 +1,9 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { ArrowLeftRight, Copy, GitCompareArrows } from 'lucide-react';
 import { useState } from 'react';
-import { compareNamespaces, type ComparePage as Compared, type Pair, type PairState, type Side, type StatedPair } from '../../api/compare';
+import { compareNamespaces, type ComparePage as Compared, type PairState, type StatedPair } from '../../api/compare';
 import { getFull } from '../../api/config';
+import type { ListsPair, ListsSide } from '../../api/generated';
 import { paging } from '../../api/types';
 import { useNamespace, useNamespaceName, useNamespaceOptions } from '../../app/namespace';
 import { useAddress, usePaging } from '../../app/query';
@@ -27,8 +28,8 @@ import { CopyDiff, KeyChoice, transferOf } from '../replace/copy';
 const levels: Record<PairState, Level> = { left: 'ok', right: 'gray', different: 'warn', same: 'unknown' };
 const states = ['different', 'left', 'right', 'same'] as const;
 const perPage = 100;
-const keyOf = (pair: Pair) => `${pair.groupName}/${pair.dataId}`;
-const grayOf = (side: Side | null) => side?.grayNames?.replaceAll(',', ', ') ?? '';
+const keyOf = (pair: ListsPair) => `${pair.groupName}/${pair.dataId}`;
+const grayOf = (side: ListsSide | null) => side?.grayNames?.replaceAll(',', ', ') ?? '';
 const onlyGrayDiffers = (pair: StatedPair) => pair.state === 'different' && pair.left?.md5 === pair.right?.md5 && !pair.attributes;
 
 function Choose({ label, value, onChange }: { label: string; value: string; onChange: (ns: string) => void }) {
@@ -57,7 +58,7 @@ const shownKeys = 8; // keys listed per kind; the rest are only counted
 
 // Lists the differing keys, one line per kind of difference. It describes the effect of copying the left config over
 // the right one.
-function Keys({ pair }: { pair: Pair }) {
+function Keys({ pair }: { pair: ListsPair }) {
   const t = useT();
   if (!pair.semantic || !pair.counts) return null;
   const lines = [
@@ -96,7 +97,7 @@ function Difference({ left, right, pair, onClose, onCopy }: DifferenceProps) {
   const { groupName: group, dataId } = pair;
   const { type } = (pair.left ?? pair.right)!;
   const names = [useNamespaceName(left), useNamespaceName(right)] as const;
-  const text = async (ns: string, side: Side | null) => (side ? (await getFull({ ns, group, dataId })).content : '');
+  const text = async (ns: string, side: ListsSide | null) => (side ? (await getFull({ ns, group, dataId })).content : '');
   const query = useQuery({
     queryKey: ['compare', left, right, group, dataId, pair.left?.md5, pair.right?.md5],
     queryFn: () => Promise.all([text(left, pair.left), text(right, pair.right)]),

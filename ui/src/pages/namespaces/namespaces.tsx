@@ -3,8 +3,8 @@ import { Link } from '@tanstack/react-router';
 import { Ellipsis, Plus } from 'lucide-react';
 import { useState } from 'react';
 import { createNamespace, deleteNamespace, listNamespaces, namespacesKey, updateNamespace } from '../../api/core';
+import type { SystemNamespaceView } from '../../api/generated';
 import { getOverview, overviewKeys } from '../../api/overview';
-import type { Namespace } from '../../api/types';
 import { useAction } from '../../app/mutate';
 import { useNamespaceName, useNamespaceNames, useNamespaces } from '../../app/namespace';
 import { useAddress, useTyped } from '../../app/query';
@@ -28,15 +28,15 @@ import { SetUpApproval } from './setup';
 
 const idPattern = /^[\w-]{0,128}$/;
 
-const valuesOf = (one: Namespace) => ({ id: one.namespace, name: one.namespaceShowName, desc: one.namespaceDesc ?? '', inherit: false });
+const valuesOf = (one: SystemNamespaceView) => ({ id: one.namespace, name: one.namespaceShowName, desc: one.namespaceDesc ?? '', inherit: false });
 
-async function readNamespace(id: string): Promise<Namespace> {
+async function readNamespace(id: string): Promise<SystemNamespaceView> {
   const found = (await listNamespaces()).find((one) => one.namespace === id);
   if (!found) throw new Error(texts().errors.missing);
   return found;
 }
 
-function NamespaceForm({ one, proposed = '', onClose }: { one?: Namespace | undefined; proposed?: string; onClose: () => void }) {
+function NamespaceForm({ one, proposed = '', onClose }: { one?: SystemNamespaceView | undefined; proposed?: string; onClose: () => void }) {
   const t = useT();
   const existing = useNamespaces().data;
   const form = useForm({
@@ -66,7 +66,7 @@ function NamespaceForm({ one, proposed = '', onClose }: { one?: Namespace | unde
   );
 }
 
-function Remove({ one, onClose }: { one: Namespace; onClose: () => void }) {
+function Remove({ one, onClose }: { one: SystemNamespaceView; onClose: () => void }) {
   const t = useT();
   const name = useNamespaceName(one.namespace);
   const { data } = useQuery({ queryKey: overviewKeys.overview(one.namespace), queryFn: () => getOverview(one.namespace) });
@@ -100,9 +100,9 @@ export function NamespacesPage() {
   const me = useMe();
   const [search, change] = useAddress();
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined }));
-  const [edited, setEdited] = useState<Namespace | 'new'>();
-  const [ruled, setRuled] = useState<Namespace>();
-  const [removing, setRemoving] = useState<Namespace>();
+  const [edited, setEdited] = useState<SystemNamespaceView | 'new'>();
+  const [ruled, setRuled] = useState<SystemNamespaceView>();
+  const [removing, setRemoving] = useState<SystemNamespaceView>();
   const query = useNamespaces();
   const nameOf = useNamespaceNames();
   const writes = mayGlobal(me, 'namespaces', 'w');

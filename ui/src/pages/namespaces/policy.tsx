@@ -2,10 +2,10 @@ import { useQuery, type UseQueryResult } from '@tanstack/react-query';
 import { useEffect } from 'react';
 import { accessKeys } from '../../api/access';
 import { changeRequestKeys } from '../../api/changerequests';
+import type { SystemNamespaceView, TeamTeam } from '../../api/generated';
 import { colors, policiesKey } from '../../api/policy';
 import { receiversQuery } from '../../api/reliability';
-import { isOutside, teamsQuery, type Team } from '../../api/teams';
-import type { Namespace } from '../../api/types';
+import { isOutside, teamsQuery } from '../../api/teams';
 import { EnvironmentBadge } from '../../app/environment';
 import { useNamespaceName } from '../../app/namespace';
 import { usePolicy, useApprovalPolicy } from '../../app/policy';
@@ -29,7 +29,7 @@ import { isTeamEntry, levelsOf, planAccess, policyRules, readPolicy, savePolicy,
 import { access, canApprove, picksBetween } from './staffing';
 
 /** Shows a namespace's policy as badges in a table row. */
-export function PolicyBadges({ one }: { one: Namespace }) {
+export function PolicyBadges({ one }: { one: SystemNamespaceView }) {
   const t = useT();
   const policy = usePolicy(one.namespace);
   const approvalPolicy = useApprovalPolicy(one.namespace);
@@ -45,7 +45,7 @@ export function PolicyBadges({ one }: { one: Namespace }) {
 }
 
 /** Shows who is notified of a pending change request in a namespace. */
-function Told({ ns, teams, levels }: { ns: string; teams: Team[]; levels: Levels }) {
+function Told({ ns, teams, levels }: { ns: string; teams: TeamTeam[]; levels: Levels }) {
   const words = useT().teams;
   const { data } = useQuery(receiversQuery);
   const writers = teams.filter((team) => rightsIn(team, ns, levels).config === 'rw').map((team) => team.name);

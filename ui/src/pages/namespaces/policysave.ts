@@ -1,8 +1,9 @@
 // The values of the policy dialog, and the writes that save them.
 import { liftApproval, listApprovalPolicies, requireApproval } from '../../api/changerequests';
 import { ApiError } from '../../api/errors';
-import { listPolicies, setPolicy, type Policy } from '../../api/policy';
-import { isOutside, saveTeam, teamsQuery, type Level, type Team } from '../../api/teams';
+import type { SystemPolicyView, TeamTeam } from '../../api/generated';
+import { listPolicies, setPolicy } from '../../api/policy';
+import { isOutside, saveTeam, teamsQuery, type Level } from '../../api/teams';
 import type { Problems, Submission } from '../../form/form';
 import { atMost } from '../../form/rules';
 import { itemsOf, type Pair } from '../../form/values';
@@ -33,7 +34,7 @@ export const valuesOf = ({ ns, policy, approval, teams }: StoredPolicy) => ({
   passwords: [] as Pair[],
   protected: policy?.protected ?? false,
   noteRequired: policy?.noteRequired ?? false,
-  color: (policy?.color ?? '') as Policy['color'],
+  color: (policy?.color ?? '') as SystemPolicyView['color'],
   label: policy?.label ?? '',
 });
 
@@ -58,11 +59,11 @@ export function policyRules({ approvers, exempt, label }: Values): Problems<Valu
 }
 
 /** Reports whether an entry in a list of approvers names a team. */
-export const isTeamEntry = (entry: string, teams: Team[], users: string[] | undefined) =>
+export const isTeamEntry = (entry: string, teams: TeamTeam[], users: string[] | undefined) =>
   teams.some((team) => (entry === team.name && !users?.includes(entry)) || entry === `team:${team.name}`);
 
 /** Plans the changes to users and teams that lead from before to values. users is undefined if the caller may not list them. */
-export function planAccess(ns: string, teams: Team[], users: string[] | undefined, before: Values, values: Values) {
+export function planAccess(ns: string, teams: TeamTeam[], users: string[] | undefined, before: Values, values: Values) {
   const needsAccess = (entry: string) =>
     teams.length > 0 &&
     !isTeamEntry(entry, teams, users) &&

@@ -1,6 +1,7 @@
 // The policy dialog grants access to individual users through two ordinary teams per namespace.
 import { maxNameLength } from '../../api/access';
-import { deleteTeam, saveTeam, type Rights, type Team } from '../../api/teams';
+import type { TeamRights, TeamTeam } from '../../api/generated';
+import { deleteTeam, saveTeam } from '../../api/teams';
 
 /** The names that the user selected (true) or deselected (false). No other name gains or loses access. */
 export type Picks = ReadonlyMap<string, boolean>;
@@ -13,7 +14,7 @@ export function picksBetween(before: string[], after: string[]): Picks {
 /** An unsaved change to the members of a team, which need not exist yet. */
 export interface Staffing {
   name: string;
-  rights: Rights;
+  rights: TeamRights;
   /** The members after saving. */
   members: string[];
   join: string[];
@@ -24,14 +25,14 @@ export interface Staffing {
 export const access = { developers: { config: 'rp', naming: 'r' }, approvers: { config: 'rw', naming: 'rw' } } as const;
 
 /** Plans the team NAMESPACE/ROLE. If a team of that name has other permissions, it is left alone, and the name gets a number. */
-export function planStaffing(teams: Team[], ns: string, role: keyof typeof access, picks: Picks): Staffing {
+export function planStaffing(teams: TeamTeam[], ns: string, role: keyof typeof access, picks: Picks): Staffing {
   const rights = { namespaceId: ns, ...access[role] };
   const names = Array.from({ length: teams.length + 2 }, (_, i) => {
     const suffix = i ? `/${role}-${i + 1}` : `/${role}`;
     const room = maxNameLength - suffix.length;
     return (ns.length > room ? `${ns.slice(0, room - 1)}~` : ns) + suffix;
   });
-  const isExact = (one: Rights) => one.namespaceId === ns && one.config === rights.config && one.naming === rights.naming && !one.owner;
+  const isExact = (one: TeamRights) => one.namespaceId === ns && one.config === rights.config && one.naming === rights.naming && !one.owner;
   const team = teams.find((one) => one.rights.length === 1 && one.rights.every(isExact) && !one.other.length && names.includes(one.name));
   const name = team?.name ?? names.find((free) => !teams.some((one) => one.name.toLowerCase() === free.toLowerCase()))!;
   const saved = team?.members ?? [];
@@ -55,5 +56,5 @@ export const reversed = ({ members, join, leave, ...team }: Staffing): Staffing 
 });
 
 /** Reports whether a team already has the access of an approver. */
-export const canApprove = (team: Team, ns: string) =>
+export const canApprove = (team: TeamTeam, ns: string) =>
   team.admin || team.rights.some((one) => one.namespaceId === ns && (one.owner || (one.config === 'rw' && one.naming === 'rw')));

@@ -1,7 +1,8 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { useState } from 'react';
-import { getHealthMap, overviewKeys, type HealthLevel, type ServiceHealth } from '../../api/overview';
+import type { LiveServiceHealth } from '../../api/generated';
+import { getHealthMap, overviewKeys, type HealthLevel } from '../../api/overview';
 import { useNamespaceNames } from '../../app/namespace';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
@@ -46,24 +47,26 @@ export function useHealthMap(count: number | undefined, only: string[]) {
   });
 }
 
-export function countLevels(services: ServiceHealth[]): Record<HealthLevel, number> {
+export function countLevels(services: LiveServiceHealth[]): Record<HealthLevel, number> {
   const counts = { bad: 0, warn: 0, ok: 0, idle: 0 };
   for (const { level } of services) counts[level]++;
   return counts;
 }
 
-const keyOf = ({ namespaceId, groupName, name }: ServiceHealth) => [namespaceId, groupName, name].join('\n');
-const linkTo = ({ namespaceId: ns, groupName: group, name }: ServiceHealth) => ({ to: '/ns/$ns/services/$group/$name', params: { ns, group, name } }) as const;
-const detailsOf = (t: Dictionary, one: ServiceHealth) => `${stateWord(t, one.level, one.state)} · ${t.services.sentence(one.serving, one.total)}`;
-const describe = (t: Dictionary, one: ServiceHealth, nameOf: NameOf) => `${one.name} (${nameOf(one.namespaceId)} › ${one.groupName}) · ${detailsOf(t, one)}`;
+const keyOf = ({ namespaceId, groupName, name }: LiveServiceHealth) => [namespaceId, groupName, name].join('\n');
+const linkTo = ({ namespaceId: ns, groupName: group, name }: LiveServiceHealth) =>
+  ({ to: '/ns/$ns/services/$group/$name', params: { ns, group, name } }) as const;
+const detailsOf = (t: Dictionary, one: LiveServiceHealth) => `${stateWord(t, one.level, one.state)} · ${t.services.sentence(one.serving, one.total)}`;
+const describe = (t: Dictionary, one: LiveServiceHealth, nameOf: NameOf) =>
+  `${one.name} (${nameOf(one.namespaceId)} › ${one.groupName}) · ${detailsOf(t, one)}`;
 
-const labelsOf = (services: ServiceHealth[]) =>
+const labelsOf = (services: LiveServiceHealth[]) =>
   shortenNames(
     services.map((one) => one.name),
     (text) => text.length <= maxLabel,
   );
 
-function Tiles({ services }: { services: ServiceHealth[] }) {
+function Tiles({ services }: { services: LiveServiceHealth[] }) {
   const t = useT();
   const nameOf = useNamespaceNames();
   const labels = labelsOf(services);
@@ -93,7 +96,7 @@ function Tiles({ services }: { services: ServiceHealth[] }) {
   );
 }
 
-function Counts({ services }: { services: ServiceHealth[] }) {
+function Counts({ services }: { services: LiveServiceHealth[] }) {
   const t = useT();
   const counts = countLevels(services);
   return levels
@@ -106,7 +109,7 @@ function Counts({ services }: { services: ServiceHealth[] }) {
 }
 
 /** One namespace's services. It shows more than limit if they are failing. */
-function NamespaceRow({ ns, services, limit }: { ns: string; services: ServiceHealth[]; limit: number }) {
+function NamespaceRow({ ns, services, limit }: { ns: string; services: LiveServiceHealth[]; limit: number }) {
   const t = useT();
   const nameOf = useNamespaceNames();
   const [added, setAdded] = useState(0);
@@ -156,10 +159,10 @@ function NamespaceRow({ ns, services, limit }: { ns: string; services: ServiceHe
 }
 
 /** Groups services, which must be sorted worst first. Namespaces with failing services come first, and then the largest. */
-function Namespaces({ services }: { services: ServiceHealth[] }) {
+function Namespaces({ services }: { services: LiveServiceHealth[] }) {
   const t = useT();
   const [count, setCount] = useState(namespacesPerPage);
-  const rank = ([worst]: ServiceHealth[]) => levels.indexOf(worst!.level);
+  const rank = ([worst]: LiveServiceHealth[]) => levels.indexOf(worst!.level);
   const groups = grouped(services, (one) => one.namespaceId).sort(([, a], [, b]) => rank(a) - rank(b) || b.length - a.length);
   const limit = Math.max(minNamed, Math.floor(maxTiles / groups.length) - 1); // Show more takes one position
   return (

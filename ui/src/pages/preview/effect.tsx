@@ -1,7 +1,7 @@
 import { Link } from '@tanstack/react-router';
 import { ChevronRight, LockKeyhole, TriangleAlert, Users } from 'lucide-react';
 import { useState } from 'react';
-import type { Effect, Warning } from '../../api/preview';
+import type { ServiceEffect, ServiceWarning } from '../../api/generated';
 import { useT } from '../../i18n';
 import { number } from '../../lib/time';
 import { CodeDiff, LineCounts } from '../../ui/code/lazy';
@@ -13,7 +13,7 @@ import { Badge } from '../../ui/status';
 import { Values } from './values';
 import { actionName, attributeName, attributeValue, deletes, isFailure, versionName, warningText } from './words';
 
-export function Warnings({ warnings = [] }: { warnings: Warning[] | undefined }) {
+export function Warnings({ warnings = [] }: { warnings: ServiceWarning[] | undefined }) {
   const t = useT();
   return warnings.map((warning, i) => (
     <Strip key={i} icon={TriangleAlert} tone={isFailure(warning) ? 'bad' : 'warn'}>
@@ -22,7 +22,7 @@ export function Warnings({ warnings = [] }: { warnings: Warning[] | undefined })
   ));
 }
 
-function TrafficBars({ effect }: { effect: Effect }) {
+function TrafficBars({ effect }: { effect: ServiceEffect }) {
   const t = useT();
   const versions = (effect.traffic ?? []).toSorted((a, b) => Number(a.canary ?? false) - Number(b.canary ?? false));
   if (!versions.length) return null;
@@ -48,7 +48,7 @@ function TrafficBars({ effect }: { effect: Effect }) {
   );
 }
 
-function Attributes({ effect }: { effect: Effect }) {
+function Attributes({ effect }: { effect: ServiceEffect }) {
   const t = useT();
   // The end of a rollout removes all of its settings, which tells the user nothing.
   if (!effect.attributes?.length || effect.action === 'rollout-end') return null;
@@ -71,7 +71,7 @@ function Attributes({ effect }: { effect: Effect }) {
   );
 }
 
-function SubjectName({ effect, link }: { effect: Effect; link: boolean }) {
+function SubjectName({ effect, link }: { effect: ServiceEffect; link: boolean }) {
   const t = useT();
   const { kind, namespaceId: ns = '', groupName: group = '', name, part } = effect;
   const detail = [group, kind === 'config' && part ? part !== 'beta' && t.gray.named(part) : part].filter(Boolean).join(' · ');
@@ -90,7 +90,7 @@ function SubjectName({ effect, link }: { effect: Effect; link: boolean }) {
 }
 
 interface Props {
-  effect: Effect;
+  effect: ServiceEffect;
   /** Whether the details are shown at first. Without it, they are always shown. */
   expanded?: boolean | undefined;
   link: boolean;

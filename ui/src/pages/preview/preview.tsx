@@ -1,7 +1,7 @@
 import { RefreshCw } from 'lucide-react';
 import { useState, type ComponentProps, type ReactNode } from 'react';
 import { ApiError } from '../../api/errors';
-import type { Preview } from '../../api/preview';
+import type { ServicePreview } from '../../api/generated';
 import { useNamespaceName, useNamespaces } from '../../app/namespace';
 import type { PreviewedWrite, Previews } from '../../app/preview';
 import { FormError } from '../../form/errors';
@@ -21,7 +21,7 @@ const maxExpanded = 3; // effects; each diff creates two editors
 const pageSize = 50;
 
 // The server accepts configs in a namespace that does not exist, as Nacos does, but no list shows them.
-function MissingNamespace({ id, effects }: { id: string; effects: Preview['effects'] }) {
+function MissingNamespace({ id, effects }: { id: string; effects: ServicePreview['effects'] }) {
   const t = useT();
   const { data } = useNamespaces();
   const creates = (kind: string) => effects.some((effect) => effect.kind === kind && effect.action === 'create');
@@ -34,7 +34,7 @@ function MissingNamespace({ id, effects }: { id: string; effects: Preview['effec
 }
 
 interface ViewProps {
-  preview: Preview;
+  preview: ServicePreview;
   /** Set on the page of a change request, which links to its configs and shows its own state. */
   request?: 'open' | 'closed';
 }

@@ -1,9 +1,9 @@
 import { LockKeyhole } from 'lucide-react';
-import type { ValueChange, ValueChanges } from '../../api/preview';
+import type { ServiceValueChange, ServiceValueChanges } from '../../api/generated';
 import { useT } from '../../i18n';
 import { Badge } from '../../ui/status';
 
-function Value({ change: { action, before, after, secret } }: { change: ValueChange }) {
+function Value({ change: { action, before, after, secret } }: { change: ServiceValueChange }) {
   const t = useT();
   return (
     <dd>
@@ -22,7 +22,7 @@ function Value({ change: { action, before, after, secret } }: { change: ValueCha
 }
 
 /** Lists the keys whose effective value changes. */
-export function Values({ values: { keys, total } }: { values: ValueChanges }) {
+export function Values({ values: { keys, total } }: { values: ServiceValueChanges }) {
   const t = useT();
   if (!total) return <p className="text-fg-2">{t.preview.values.none}</p>;
   return (

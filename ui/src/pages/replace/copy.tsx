@@ -2,7 +2,8 @@ import { useQuery } from '@tanstack/react-query';
 import { Copy } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
 import type { ConfigName } from '../../api/config';
-import { compareKeys, copyKeys, type ChosenKeys, type Compared, type Problem, type Transfer } from '../../api/keys';
+import type { ReplaceCompared } from '../../api/generated';
+import { compareKeys, copyKeys, type ChosenKeys, type Problem, type Transfer } from '../../api/keys';
 import { useNamespaceName } from '../../app/namespace';
 import { usePreviewedWrite } from '../../app/preview';
 import { may, useMe } from '../../app/server';
@@ -73,7 +74,7 @@ interface Props {
 
 const grid = 'grid grid-cols-[1rem_minmax(0,1fr)_minmax(0,1fr)] items-start gap-x-3 gap-y-0.5 px-3 py-1.5 md:grid-cols-[1rem_repeat(3,minmax(0,1fr))]';
 
-function Choice({ transfer, compared, onDone }: Props & { compared: Compared }) {
+function Choice({ transfer, compared, onDone }: Props & { compared: ReplaceCompared }) {
   const t = useT();
   const me = useMe();
   const names = useSideNames(transfer);

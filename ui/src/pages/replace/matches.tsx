@@ -1,4 +1,4 @@
-import type { Match } from '../../api/keys';
+import type { ReplaceMatch } from '../../api/generated';
 import { useNamespaceNames } from '../../app/namespace';
 import { useT } from '../../i18n';
 import { Checkbox } from '../../ui/choice';
@@ -7,17 +7,18 @@ import { Card } from '../../ui/page';
 import { configOf, CopyName, grouped, NamespaceName, Snippet } from './parts';
 import { Users } from './users';
 
-export const idOf = (match: Match, hit: number) => `${configOf(match)} ${match.grayName} ${hit}`;
+export const idOf = (match: ReplaceMatch, hit: number) => `${configOf(match)} ${match.grayName} ${hit}`;
 
 /** The hits that can be replaced. */
-export const openHits = (matches: Match[]) => matches.flatMap((match) => match.hits.flatMap((hit, i) => (hit.fixed || match.locked ? [] : [idOf(match, i)])));
+export const openHits = (matches: ReplaceMatch[]) =>
+  matches.flatMap((match) => match.hits.flatMap((hit, i) => (hit.fixed || match.locked ? [] : [idOf(match, i)])));
 
 interface Choice {
   chosen: ReadonlySet<string>;
   onChoose: (ids: string[], on: boolean) => void;
 }
 
-function Hits({ match, alone, chosen, onChoose }: { match: Match; alone: boolean } & Choice) {
+function Hits({ match, alone, chosen, onChoose }: { match: ReplaceMatch; alone: boolean } & Choice) {
   const t = useT();
   const nameOf = useNamespaceNames();
   return match.hits.map((hit, i) => {
@@ -54,7 +55,7 @@ function Hits({ match, alone, chosen, onChoose }: { match: Match; alone: boolean
 const maxPreloaded = 20;
 
 /** Lists the matches by namespace and config, with the clients that use each config. */
-export function Matches({ items, ...choice }: { items: Match[] } & Choice) {
+export function Matches({ items, ...choice }: { items: ReplaceMatch[] } & Choice) {
   const t = useT();
   const preloaded = [...new Set(items.filter((match) => match.usedBy.total).map(configOf))].slice(0, maxPreloaded);
   return grouped(items, (match) => match.namespaceId).map(([ns, matches]) => {

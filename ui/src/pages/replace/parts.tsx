@@ -52,8 +52,8 @@ function Masked({ text }: { text: string }) {
   ));
 }
 
-/** A config excerpt, with dots for masked secrets. If parts is set, the match is highlighted. */
-export function Snippet({ text, parts }: { text: string; parts?: [before: string, match: string, after: string] | undefined }) {
+/** A config excerpt, with dots for masked secrets. If parts is set, it holds the text before the match, the match to highlight, and the rest. */
+export function Snippet({ text, parts }: { text: string; parts?: string[] | undefined }) {
   return (
     <code className="min-w-0 font-mono text-xs wrap-anywhere whitespace-pre-wrap">
       {parts ? (

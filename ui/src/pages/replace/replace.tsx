@@ -1,7 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { Replace, Search, SearchX } from 'lucide-react';
 import { useEffect, useState } from 'react';
-import { find, type Found, type Replacement, type Sought } from '../../api/keys';
+import type { ReplaceFound } from '../../api/generated';
+import { find, type Replacement, type Sought } from '../../api/keys';
 import { useAddress } from '../../app/query';
 import { TextField } from '../../form/fields';
 import { useForm } from '../../form/form';
@@ -18,7 +19,7 @@ import { idOf, Matches, openHits } from './matches';
 import { configOf, SpaceWarning } from './parts';
 import { Outcomes, ReviewDialog, type Outcome } from './review';
 
-function Results({ sought, found, onDone }: { sought: Sought; found: Found; onDone: (outcomes: Outcome[]) => void }) {
+function Results({ sought, found, onDone }: { sought: Sought; found: ReplaceFound; onDone: (outcomes: Outcome[]) => void }) {
   const t = useT();
   const { items } = found;
   // A value search preselects all hits. A key search does not, because the matching keys may be unrelated.

@@ -1,8 +1,9 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { useEffect, useRef, useState } from 'react';
-import { changeRequestKeys, isChangeRequest, type ChangeRequest } from '../../api/changerequests';
-import { previewReplacement, replaceIn, type Applied, type Change, type Replacement } from '../../api/keys';
+import { changeRequestKeys, isChangeRequest } from '../../api/changerequests';
+import type { ChangerequestRequest, ConfigApplied, ReplaceChange } from '../../api/generated';
+import { previewReplacement, replaceIn, type Replacement } from '../../api/keys';
 import { listPolicies, policiesKey } from '../../api/policy';
 import { perform } from '../../api/preview';
 import { useNamespaceNames } from '../../app/namespace';
@@ -22,9 +23,9 @@ import { PreviewPane } from '../preview/preview';
 import { configOf, NamespaceName, SpaceWarning } from './parts';
 
 /** The outcome of one namespace's change set. */
-export type Outcome = { ns: string } & ({ applied: Applied } | { changeRequest: ChangeRequest } | { error: unknown });
+export type Outcome = { ns: string } & ({ applied: ConfigApplied } | { changeRequest: ChangerequestRequest } | { error: unknown });
 
-function Problem({ change }: { change: Change }) {
+function Problem({ change }: { change: ReplaceChange }) {
   const t = useT();
   return (
     change.problem && (
@@ -85,7 +86,7 @@ export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Re
           propose: preview.data![i]!.requiresApproval || undefined,
         };
         outcomes.push(
-          await perform<Applied | ChangeRequest>(writes[i]!, said).then(
+          await perform<ConfigApplied | ChangerequestRequest>(writes[i]!, said).then(
             (answer) => (isChangeRequest(answer) ? { ns, changeRequest: answer } : { ns, applied: answer }),
             (error: unknown) => ({ ns, error }),
           ),

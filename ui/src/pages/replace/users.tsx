@@ -1,8 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
-import type { Edge } from '../../api/catalog';
-import { usersQuery, type User } from '../../api/fleet';
-import type { Match } from '../../api/keys';
+import { usersQuery } from '../../api/fleet';
+import type { ClientsUser, ReplaceMatch, UsageEdge } from '../../api/generated';
 import { useT } from '../../i18n';
 import { linkLook, ServiceLink } from '../../ui/link';
 import { Time } from '../../ui/time';
@@ -18,7 +17,7 @@ function LastUse({ at }: { at: number }) {
   );
 }
 
-function ClientRow({ ns, client }: { ns: string; client: User }) {
+function ClientRow({ ns, client }: { ns: string; client: ClientsUser }) {
   const t = useT();
   return (
     <li className="flex flex-wrap items-start justify-between gap-x-3">
@@ -28,7 +27,7 @@ function ClientRow({ ns, client }: { ns: string; client: User }) {
   );
 }
 
-function CallerRow({ edge: { from, inferred, clients, lastSeen } }: { edge: Edge }) {
+function CallerRow({ edge: { from, inferred, clients, lastSeen } }: { edge: UsageEdge }) {
   const t = useT();
   return (
     <li className="wrap-anywhere">
@@ -49,7 +48,7 @@ function CallerRow({ edge: { from, inferred, clients, lastSeen } }: { edge: Edge
  * Lists who uses a config. The search result names only callers, and one caller can be an account that many processes
  * share. The list therefore shows the clients with their addresses, followed by the callers that no client represents.
  */
-export function Users({ match: { namespaceId: ns, groupName: group, dataId, usedBy }, preload }: { match: Match; preload: boolean }) {
+export function Users({ match: { namespaceId: ns, groupName: group, dataId, usedBy }, preload }: { match: ReplaceMatch; preload: boolean }) {
   const t = useT();
   const [all, setAll] = useState(false);
   const [requested, setRequested] = useState(false);

@@ -1,7 +1,8 @@
 import { CheckCheck, Pause, TrendingUp, Undo2, X } from 'lucide-react';
 import { useState } from 'react';
 import { ApiError } from '../../api/errors';
-import { endServiceRollout, saveServiceRollout, stopServiceRollout, type Traffic } from '../../api/servicerollouts';
+import type { RolloutTraffic } from '../../api/generated';
+import { endServiceRollout, saveServiceRollout, stopServiceRollout } from '../../api/servicerollouts';
 import { CheckField } from '../../form/fields';
 import { useForm } from '../../form/form';
 import { useT } from '../../i18n';
@@ -14,7 +15,7 @@ import { refOf, useServiceRolloutWrite } from './parts';
 type Action = 'adjust' | 'hold' | 'all' | 'back' | 'end';
 
 const icons = { adjust: TrendingUp, hold: Pause, all: CheckCheck, back: Undo2, end: X };
-const offered: Record<Traffic['state'], Action[]> = {
+const offered: Record<RolloutTraffic['state'], Action[]> = {
   none: ['end'],
   rising: ['hold', 'all', 'back'],
   steady: ['adjust', 'all', 'back'],
@@ -23,7 +24,7 @@ const offered: Record<Traffic['state'], Action[]> = {
   back: ['adjust', 'end'],
 };
 
-function Confirm({ traffic, action, onClose }: { traffic: Traffic; action: Exclude<Action, 'adjust'>; onClose: () => void }) {
+function Confirm({ traffic, action, onClose }: { traffic: RolloutTraffic; action: Exclude<Action, 'adjust'>; onClose: () => void }) {
   const t = useT();
   const ref = refOf(traffic);
   const form = useForm({ initial: { force: false, accepted: false } });
@@ -68,7 +69,7 @@ function Confirm({ traffic, action, onClose }: { traffic: Traffic; action: Exclu
 }
 
 /** The actions that are available for a service rollout in its current state. */
-export function ServiceRolloutActions({ traffic, why }: { traffic: Traffic; why: string | false }) {
+export function ServiceRolloutActions({ traffic, why }: { traffic: RolloutTraffic; why: string | false }) {
   const t = useT();
   const [action, setAction] = useState<Action>();
   const close = () => setAction(undefined);

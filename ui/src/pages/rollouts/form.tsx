@@ -1,5 +1,6 @@
 import { useRef, useState } from 'react';
-import { getTraffic, guardOf, saveServiceRollout, type Traffic } from '../../api/servicerollouts';
+import type { RolloutTraffic } from '../../api/generated';
+import { getTraffic, guardOf, saveServiceRollout } from '../../api/servicerollouts';
 import { FormField, SelectField } from '../../form/fields';
 import { editing, useForm, type Form } from '../../form/form';
 import { numberFrom } from '../../form/rules';
@@ -16,7 +17,7 @@ const strategies = ['canary', 'ramp', 'swap'] as const;
 const minutes = [0, 5, 15, 60];
 
 /** Returns the highest version, if there are several versions and it has no rollout yet. */
-function newest({ versions, split: rollout }: Traffic): string {
+function newest({ versions, split: rollout }: RolloutTraffic): string {
   const name =
     versions
       .map((one) => one.name)
@@ -26,7 +27,7 @@ function newest({ versions, split: rollout }: Traffic): string {
   return versions.length > 1 && !name.includes(',') && (label !== rollout?.instances || rollout.share < 100) ? label : '';
 }
 
-const canaryValues = ({ split: rollout }: Traffic, running: boolean) => ({
+const canaryValues = ({ split: rollout }: RolloutTraffic, running: boolean) => ({
   share: String(running ? (rollout?.share ?? 0) : 10),
   pace: '0',
   ...guardValues(running, guardOf(rollout)),
@@ -39,7 +40,7 @@ const canaryRules = (values: CanaryValues) => ({
   ...guardRules(values),
 });
 
-function CanaryFields({ form, traffic, autoFocus }: { form: Form<CanaryValues>; traffic: Traffic; autoFocus?: boolean }) {
+function CanaryFields({ form, traffic, autoFocus }: { form: Form<CanaryValues>; traffic: RolloutTraffic; autoFocus?: boolean }) {
   const words = useT().serviceRollouts;
   const paces = minutes.map((one) => [String(one * 60), one ? words.over(one) : words.atOnce] as const);
   return (
@@ -66,7 +67,7 @@ function CanaryFields({ form, traffic, autoFocus }: { form: Form<CanaryValues>; 
 }
 
 /** Changes the percentage or the guard of a running rollout. It resumes a rollout that is paused or rolled back. */
-export function AdjustRollout({ traffic, onClose }: { traffic: Traffic; onClose: () => void }) {
+export function AdjustRollout({ traffic, onClose }: { traffic: RolloutTraffic; onClose: () => void }) {
   const t = useT();
   const ref = refOf(traffic);
   const [opened] = useState(traffic);
@@ -110,7 +111,7 @@ export function AdjustRollout({ traffic, onClose }: { traffic: Traffic; onClose:
 }
 
 /** Starts a canary, a ramp-up or a blue-green switch. The last two run as traffic plans. */
-export function StartRollout({ traffic, onClose }: { traffic: Traffic; onClose: () => void }) {
+export function StartRollout({ traffic, onClose }: { traffic: RolloutTraffic; onClose: () => void }) {
   const t = useT();
   const words = t.serviceRollouts;
   const ref = refOf(traffic);

@@ -1,5 +1,6 @@
 import { useEffect, useEffectEvent } from 'react';
-import { guardActions, type Guard, type Suggestion } from '../../api/rollouts';
+import type { RolloutSuggestion } from '../../api/generated';
+import { guardActions, type Guard } from '../../api/rollouts';
 import { SelectField, TextField } from '../../form/fields';
 import { useForm, type Form } from '../../form/form';
 import { changesOf } from '../../form/values';
@@ -42,7 +43,7 @@ interface FieldsProps {
   kind: Kind;
   /** An automatic rollout requires a guard. */
   automatic?: boolean;
-  suggested?: Suggestion | undefined;
+  suggested?: RolloutSuggestion | undefined;
 }
 
 export function GuardFields({ form, kind, automatic, suggested }: FieldsProps) {
@@ -68,7 +69,7 @@ export function GuardFields({ form, kind, automatic, suggested }: FieldsProps) {
  * A guard form for a dialog that loads the stored guard after it has opened. An automatic rollout starts with the
  * suggested health path.
  */
-export function useGuard(kind: Kind, running: boolean, stored: Guard | undefined, automatic = false, suggestion?: Suggestion) {
+export function useGuard(kind: Kind, running: boolean, stored: Guard | undefined, automatic = false, suggestion?: RolloutSuggestion) {
   const suggested = automatic && !(running && stored) ? suggestion : undefined;
   const start = guardValues(running, stored);
   const initial = {

@@ -1,8 +1,9 @@
 import { useQuery } from '@tanstack/react-query';
 import type { ServiceRef } from '../../api/catalog';
 import { ApiError } from '../../api/errors';
+import type { RolloutPart, RolloutTraffic } from '../../api/generated';
 import { perform, type Write } from '../../api/preview';
-import { getTraffic, serviceRolloutKeys, type Side, type Traffic } from '../../api/servicerollouts';
+import { getTraffic, serviceRolloutKeys } from '../../api/servicerollouts';
 import { trafficKeys } from '../../api/traffic';
 import { client } from '../../app/client';
 import { usePreviewedWrite } from '../../app/preview';
@@ -44,9 +45,9 @@ export function useServiceRolloutWrite<V>(ref: ServiceRef, form: Form<V>, write:
 }
 
 /** Shows the traffic percentages of a rollout's two sides, or of each version. The canary comes last, like a new version. */
-export function TrafficShares({ traffic, sides = traffic.state !== 'none' }: { traffic: Traffic; sides?: boolean }) {
+export function TrafficShares({ traffic, sides = traffic.state !== 'none' }: { traffic: RolloutTraffic; sides?: boolean }) {
   const t = useT();
-  const part = (side: Side, name: string) => ({
+  const part = (side: RolloutPart, name: string) => ({
     name: `${name}:`,
     canary: sides && name === traffic.chosen.name,
     share: side.share,
@@ -63,16 +64,16 @@ export function TrafficShares({ traffic, sides = traffic.state !== 'none' }: { t
   return <Shares label={t.serviceRollouts.shares} parts={parts} />;
 }
 
-const levels: Record<Traffic['state'], Level> = { none: 'unknown', rising: 'info', steady: 'info', held: 'warn', all: 'ok', back: 'unknown' };
+const levels: Record<RolloutTraffic['state'], Level> = { none: 'unknown', rising: 'info', steady: 'info', held: 'warn', all: 'ok', back: 'unknown' };
 
-export function ServiceRolloutState({ traffic: { state, split: rollout } }: { traffic: Traffic }) {
+export function ServiceRolloutState({ traffic: { state, split: rollout } }: { traffic: RolloutTraffic }) {
   const t = useT();
   if (state === 'none' || !rollout) return null;
   return <State level={rollout.stopped?.reason ? 'warn' : levels[state]}>{t.serviceRollouts.states[state](rollout.share, rollout.rise?.target ?? 0)}</State>;
 }
 
 /** Explains why the guard was triggered and why the actual percentages differ from the requested ones. */
-export function ServiceRolloutNotes({ traffic: { state, split: rollout, chosen, others, warnings } }: { traffic: Traffic }) {
+export function ServiceRolloutNotes({ traffic: { state, split: rollout, chosen, others, warnings } }: { traffic: RolloutTraffic }) {
   const t = useT();
   if (state === 'none' || !rollout) return null;
   const { stopped } = rollout;
@@ -92,7 +93,7 @@ export function ServiceRolloutNotes({ traffic: { state, split: rollout, chosen, 
 }
 
 /** Lists the callers that ignore weights or might ignore them. */
-export function Ignoring({ traffic }: { traffic: Traffic }) {
+export function Ignoring({ traffic }: { traffic: RolloutTraffic }) {
   const t = useT();
   return (['ignored', 'optional'] as const).map((kind) => {
     const names = traffic.callers?.groups.filter((one) => one.weights === kind).map((one) => one.app || one.addresses[0]) ?? [];

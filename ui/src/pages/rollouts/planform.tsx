@@ -1,7 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import type { ServiceRef } from '../../api/catalog';
-import { namingKeys, queryInstances, type InstanceRow } from '../../api/naming';
-import { previewPlan, startPlan, type Plan, type PlanKind } from '../../api/traffic';
+import type { BrowseInstanceLine, RolloutPlan } from '../../api/generated';
+import { namingKeys, queryInstances } from '../../api/naming';
+import { previewPlan, startPlan, type PlanKind } from '../../api/traffic';
 import type { PreviewedWrite } from '../../app/preview';
 import { CheckField, FormField, TextField } from '../../form/fields';
 import { useForm, type Form } from '../../form/form';
@@ -16,7 +17,7 @@ import { isUnsafe, useServiceRolloutWrite } from './parts';
 
 const shownTargets = 12;
 
-export function Targets({ plan }: { plan: Plan }) {
+export function Targets({ plan }: { plan: RolloutPlan }) {
   const t = useT();
   const more = plan.targets.length - shownTargets;
   return (
@@ -45,7 +46,7 @@ export function Targets({ plan }: { plan: Plan }) {
 }
 
 /** Returns the cluster names and metadata entries that distinguish the instances. */
-function labelsOf(rows: InstanceRow[]): string[] {
+function labelsOf(rows: BrowseInstanceLine[]): string[] {
   const counts = new Map<string, number>();
   for (const row of rows) {
     for (const [key, value] of Object.entries({ ...row.metadata, cluster: row.clusterName }))

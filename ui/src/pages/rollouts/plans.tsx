@@ -2,7 +2,8 @@ import { useQuery } from '@tanstack/react-query';
 import { MapPin, TrendingDown, Undo2 } from 'lucide-react';
 import { useState } from 'react';
 import type { ServiceRef } from '../../api/catalog';
-import { listPlans, trafficKeys, undoPlan, type Plan } from '../../api/traffic';
+import type { RolloutPlan } from '../../api/generated';
+import { listPlans, trafficKeys, undoPlan } from '../../api/traffic';
 import { CheckField } from '../../form/fields';
 import { useForm } from '../../form/form';
 import { useT } from '../../i18n';
@@ -19,9 +20,9 @@ import { isUnsafe, refOf, useServiceRolloutWrite } from './parts';
 import { DrainForm, Targets } from './planform';
 
 const icons = { drain: TrendingDown, zone: MapPin };
-const runs = (plan: Plan) => plan.state !== 'done' && plan.state !== 'undone';
+const runs = (plan: RolloutPlan) => plan.state !== 'done' && plan.state !== 'undone';
 
-function UndoForm({ of, plan, onClose }: { of: ServiceRef; plan: Plan; onClose: () => void }) {
+function UndoForm({ of, plan, onClose }: { of: ServiceRef; plan: RolloutPlan; onClose: () => void }) {
   const t = useT();
   const ref = refOf(of);
   const form = useForm({ initial: { force: false } });
@@ -42,7 +43,7 @@ function UndoForm({ of, plan, onClose }: { of: ServiceRef; plan: Plan; onClose: 
 }
 
 /** Shows a running rollout plan on one line. */
-export function PlanLine({ of, plan, why }: { of: ServiceRef; plan: Plan; why: string | false }) {
+export function PlanLine({ of, plan, why }: { of: ServiceRef; plan: RolloutPlan; why: string | false }) {
   const t = useT();
   const [undoing, setUndoing] = useState(false);
   return (
@@ -65,7 +66,7 @@ export function PlanLine({ of, plan, why }: { of: ServiceRef; plan: Plan; why: s
   );
 }
 
-function PlanCard({ plan, why }: { plan: Plan; why: string | false }) {
+function PlanCard({ plan, why }: { plan: RolloutPlan; why: string | false }) {
   const t = useT();
   const ref = useServiceRef();
   const [undoing, setUndoing] = useState(false);

@@ -1,5 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
-import { listServiceRollouts, serviceRolloutKeys, type Traffic } from '../../api/servicerollouts';
+import type { RolloutTraffic } from '../../api/generated';
+import { listServiceRollouts, serviceRolloutKeys } from '../../api/servicerollouts';
 import { NamespaceName } from '../../app/namespace';
 import { may, useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';
@@ -11,7 +12,8 @@ import { ServiceRolloutActions } from './actions';
 import { ServiceRolloutNotes, ServiceRolloutState, TrafficShares } from './parts';
 
 /** Reports whether a rollout has finished at 0% or 100%. A rollback by its guard does not count as finished. */
-export const rests = ({ state, split: rollout, plans }: Traffic) => plans.length === 0 && (state === 'all' || (state === 'back' && !rollout?.stopped?.reason));
+export const rests = ({ state, split: rollout, plans }: RolloutTraffic) =>
+  plans.length === 0 && (state === 'all' || (state === 'back' && !rollout?.stopped?.reason));
 
 export function useServiceRollouts(ns: string) {
   const me = useMe();
@@ -19,7 +21,7 @@ export function useServiceRollouts(ns: string) {
   return useQuery({ queryKey: serviceRolloutKeys.list(ns), queryFn: () => listServiceRollouts(ns), enabled, refetchInterval: usePolling() });
 }
 
-export function Rollout({ traffic, ns }: { traffic: Traffic; ns: string }) {
+export function Rollout({ traffic, ns }: { traffic: RolloutTraffic; ns: string }) {
   const t = useT();
   const why = !may(useMe(), traffic.namespaceId, 'naming', 'w') && t.configs.mayNot;
   return (
@@ -47,7 +49,7 @@ export function Rollout({ traffic, ns }: { traffic: Traffic; ns: string }) {
   );
 }
 
-export const keyOf = (traffic: Traffic) => [traffic.namespaceId, traffic.groupName, traffic.serviceName].join('\n');
+export const keyOf = (traffic: RolloutTraffic) => [traffic.namespaceId, traffic.groupName, traffic.serviceName].join('\n');
 
 /** Renders the running service rollouts and plans as list items. An empty ns selects all namespaces. */
 export function ServiceRollouts({ ns }: { ns: string }) {

@@ -1,5 +1,5 @@
 import type { ReactNode } from 'react';
-import type { Traffic } from '../../api/servicerollouts';
+import type { RolloutTraffic } from '../../api/generated';
 import { usePath } from '../../app/query';
 import { may, useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';
@@ -14,7 +14,7 @@ import { Versions } from './versions';
 const shown = 20;
 const levels = { ignored: 'warn', optional: 'info', unknown: 'unknown' } as const;
 
-function Weights({ members }: { members: NonNullable<Traffic['instances']> }) {
+function Weights({ members }: { members: NonNullable<RolloutTraffic['instances']> }) {
   const t = useT();
   const first = [...members].sort((a, b) => Number(b.chosen) - Number(a.chosen)).slice(0, shown);
   return (
@@ -50,7 +50,7 @@ function Weights({ members }: { members: NonNullable<Traffic['instances']> }) {
   );
 }
 
-function Callers({ callers }: { callers: NonNullable<Traffic['callers']> }) {
+function Callers({ callers }: { callers: NonNullable<RolloutTraffic['callers']> }) {
   const t = useT();
   return (
     <Card title={t.serviceRollouts.callers}>

@@ -1,6 +1,7 @@
 import { Split } from 'lucide-react';
 import { useState } from 'react';
-import { guardOf, type Traffic } from '../../api/servicerollouts';
+import type { RolloutTraffic } from '../../api/generated';
+import { guardOf } from '../../api/servicerollouts';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Card } from '../../ui/page';
@@ -12,9 +13,9 @@ import { StartRollout } from './form';
 import { GuardSummary } from './guard';
 import { Ignoring, ServiceRolloutNotes, ServiceRolloutState, TrafficShares, useTraffic } from './parts';
 
-const runs = (traffic: Traffic) => ['rising', 'steady', 'held'].includes(traffic.state);
+const runs = (traffic: RolloutTraffic) => ['rising', 'steady', 'held'].includes(traffic.state);
 
-function Body({ traffic, why, plans }: { traffic: Traffic; why: string | false; plans: boolean }) {
+function Body({ traffic, why, plans }: { traffic: RolloutTraffic; why: string | false; plans: boolean }) {
   const t = useT();
   const [starting, setStarting] = useState(false);
   const { split: rollout, state } = traffic;

@@ -1,6 +1,6 @@
 import { ArrowUp, ChevronDown, ChevronRight, Plus, X } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
-import type { Problem, Schema } from '../../api/rules';
+import type { RulesField, RulesProblem } from '../../api/generated';
 import { distinctKeys } from '../../form/rules';
 import type { Pair } from '../../form/values';
 import { useT } from '../../i18n';
@@ -11,11 +11,11 @@ import { MetadataEditor } from '../../ui/metadata';
 import { active, initial, membersOf, numberOf, textOf, withMember, wordFor } from './values';
 
 interface Props {
-  schema: Schema;
+  schema: RulesField;
   value: unknown;
   /** The value's path, in the format used by problems. '' is the whole rule. */
   path: string;
-  problems: Problem[];
+  problems: RulesProblem[];
   /** The 1-based position of an item in its list. */
   position?: number;
   actions?: ReactNode;
@@ -183,7 +183,7 @@ function Items(props: Props) {
   );
 }
 
-const hasProblem = (problems: Problem[], path: string) => problems.some((one) => `${one.path}/`.startsWith(`${path}/`));
+const hasProblem = (problems: RulesProblem[], path: string) => problems.some((one) => `${one.path}/`.startsWith(`${path}/`));
 
 function Fields(props: Props) {
   const { schema, path, problems, onChange } = props;
@@ -200,7 +200,7 @@ function Fields(props: Props) {
   );
   if (needed && !open) setOpen(true);
   const unknown = Object.keys(value).filter((name) => !schema.fields!.some((field) => field.name === name));
-  const show = (field: Schema) => (
+  const show = (field: RulesField) => (
     <RuleForm
       key={field.name}
       schema={field}

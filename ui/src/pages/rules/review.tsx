@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'react';
+import type { RulesDraft, RulesProblem } from '../../api/generated';
 import { perform } from '../../api/preview';
-import { previewRule, publishRule, ruleKeys, type Change, type Draft, type Problem } from '../../api/rules';
+import { previewRule, publishRule, ruleKeys, type Change } from '../../api/rules';
 import { client } from '../../app/client';
 import { usePreviewedWrite } from '../../app/preview';
 import { useT } from '../../i18n';
@@ -10,7 +11,7 @@ import { PreviewDialog } from '../preview/preview';
 
 interface Props {
   change: Change;
-  draft: Draft;
+  draft: RulesDraft;
   onClose: () => void;
   onPublished: () => void;
 }
@@ -50,8 +51,8 @@ function Review({ change, draft, onClose, onPublished }: Props) {
 
 /** Manages publishing a rule change: the server validates it, and the user confirms the resulting content. */
 export function useReview(onPublished: () => void) {
-  const [problems, setProblems] = useState<Problem[]>();
-  const [passed, setPassed] = useState<{ change: Change; draft: Draft }>();
+  const [problems, setProblems] = useState<RulesProblem[]>();
+  const [passed, setPassed] = useState<{ change: Change; draft: RulesDraft }>();
   useEffect(() => {
     if (problems?.length) document.querySelector<HTMLElement>('[aria-invalid=true]')?.focus();
   }, [problems]);

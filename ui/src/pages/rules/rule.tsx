@@ -2,7 +2,8 @@ import { useQuery } from '@tanstack/react-query';
 import { Link, useBlocker, useNavigate } from '@tanstack/react-router';
 import { Send, Trash2 } from 'lucide-react';
 import { useEffect, useState } from 'react';
-import { absent, catalogQuery, deleteRule, getRule, ruleKeys, type Rule, type RuleKind, type RuleRef } from '../../api/rules';
+import type { RulesKind, TrafficRuleView } from '../../api/generated';
+import { absent, catalogQuery, deleteRule, getRule, ruleKeys, type RuleRef } from '../../api/rules';
 import { client } from '../../app/client';
 import { useConsent } from '../../app/consent';
 import { useAction } from '../../app/mutate';
@@ -66,21 +67,21 @@ function Delete({ at, md5, onClose }: { at: RuleRef; md5: string; onClose: () =>
 }
 
 // A new rule opens with one entry to fill in.
-function startOf(kind: RuleKind, rule: Rule): unknown {
+function startOf(kind: RulesKind, rule: TrafficRuleView): unknown {
   if (rule.md5 !== absent) return rule.value;
   return kind.root.item ? initial(kind.root) : { ...membersOf(initial(kind.root)), ...membersOf(rule.value) };
 }
 
 // Also updates the cache, so that the page and the form describe the same version.
-async function readRule(at: RuleRef): Promise<Rule> {
+async function readRule(at: RuleRef): Promise<TrafficRuleView> {
   const rule = await getRule(at);
   client.setQueryData(ruleKeys.one(at), rule);
   return rule;
 }
 
-function Editor({ at, kind, rule }: { at: RuleRef; kind: RuleKind; rule: Rule }) {
+function Editor({ at, kind, rule }: { at: RuleRef; kind: RulesKind; rule: TrafficRuleView }) {
   const t = useT();
-  const valuesOf = (stored: Rule) => ({ parts: toParts(kind.root, startOf(kind, stored)) });
+  const valuesOf = (stored: TrafficRuleView) => ({ parts: toParts(kind.root, startOf(kind, stored)) });
   const form = useForm({ initial: valuesOf(rule), edit: editing('rule', () => readRule(at), valuesOf), raw: ['parts'] });
   const { isEdited } = form;
   const [deleting, setDeleting] = useState('');

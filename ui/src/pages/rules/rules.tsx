@@ -2,8 +2,9 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Plus, Split } from 'lucide-react';
 import { useState } from 'react';
+import type { RulesKind, RulesPreset, RulesSummary } from '../../api/generated';
 import { namingKeys, queryInstances } from '../../api/naming';
-import { catalogQuery, listRules, ruleKeys, type Preset, type RuleKind, type RuleRow } from '../../api/rules';
+import { catalogQuery, listRules, ruleKeys } from '../../api/rules';
 import { useAddress, usePaging, usePath, useTyped } from '../../app/query';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
@@ -19,11 +20,11 @@ import { useServiceRef } from '../services/catalogparts';
 import { NewRule, PresetDialog } from './start';
 import { wordFor } from './values';
 
-function Presets({ kinds, presets, service }: { kinds: RuleKind[]; presets: Preset[]; service: string }) {
+function Presets({ kinds, presets, service }: { kinds: RulesKind[]; presets: RulesPreset[]; service: string }) {
   const t = useT();
-  const [chosen, setChosen] = useState<Preset>();
-  const kindOf = (preset: Preset) => kinds.find((kind) => kind.id === preset.kind)!;
-  const titleOf = (preset: Preset) => (service && preset.id === 'allow-callers' ? t.rules.whoCalls(service) : wordFor(t.rules.presets, preset.id));
+  const [chosen, setChosen] = useState<RulesPreset>();
+  const kindOf = (preset: RulesPreset) => kinds.find((kind) => kind.id === preset.kind)!;
+  const titleOf = (preset: RulesPreset) => (service && preset.id === 'allow-callers' ? t.rules.whoCalls(service) : wordFor(t.rules.presets, preset.id));
   if (!presets.length) return null;
   return (
     <div role="group" aria-label={t.rules.common} className="mb-4 grid gap-2 sm:grid-cols-2 xl:grid-cols-3">
@@ -48,7 +49,7 @@ function Presets({ kinds, presets, service }: { kinds: RuleKind[]; presets: Pres
   );
 }
 
-function RuleList({ kinds, service, writes }: { kinds: RuleKind[]; service: string; writes: boolean }) {
+function RuleList({ kinds, service, writes }: { kinds: RulesKind[]; service: string; writes: boolean }) {
   const t = useT();
   const { ns } = usePath();
   const [search, change] = useAddress();
@@ -57,7 +58,7 @@ function RuleList({ kinds, service, writes }: { kinds: RuleKind[]; service: stri
   const { page, size } = usePaging();
   const asked = { q: service || search.q, pageNo: page, pageSize: size };
   const query = useQuery({ queryKey: ruleKeys.list(ns, asked), queryFn: () => listRules(ns, asked), placeholderData: keepPreviousData });
-  const name = (row: RuleRow) => (
+  const name = (row: RulesSummary) => (
     <div className="flex flex-wrap items-center gap-x-2">
       <Link to="/ns/$ns/rules/$group/$name" params={{ ns, group: row.groupName, name: row.dataId }} className={`${linkLook} font-medium wrap-anywhere`}>
         {row.dataId}
@@ -121,7 +122,7 @@ export function ServiceRules() {
   const instances = useQuery({ queryKey: namingKeys.instances(sample), queryFn: ({ signal }) => queryInstances(sample, signal) }).data?.pageItems ?? [];
   const dubbo = service !== ref.serviceName || instances.some((one) => Object.keys(one.metadata ?? {}).some((key) => key.startsWith('dubbo')));
   const catalog = useQuery(catalogQuery);
-  const body = (kinds: RuleKind[], presets: Preset[], rows: RuleRow[]) => {
+  const body = (kinds: RulesKind[], presets: RulesPreset[], rows: RulesSummary[]) => {
     const productOf = ({ kind }: { kind: string }) => kinds.find((one) => one.id === kind)?.product;
     const used = new Set([...rows.map(productOf), ...(dubbo ? ['Dubbo'] : [])]);
     if (!expanded && !used.size)

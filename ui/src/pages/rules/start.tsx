@@ -1,5 +1,6 @@
 import { useNavigate } from '@tanstack/react-router';
-import type { Preset, RuleKind, RuleRef, Target } from '../../api/rules';
+import type { RulesKind, RulesPreset } from '../../api/generated';
+import type { RuleRef, Target } from '../../api/rules';
 import { usePath } from '../../app/query';
 import { ServiceInput } from '../../app/references';
 import { SaveDialog } from '../../form/dialog';
@@ -16,7 +17,7 @@ import { dataIdOf, initial, wordFor } from './values';
 
 /** A rule's target and config. Until the user edits them, dataId and groupName follow the kind and the target. */
 interface Values {
-  kind: RuleKind;
+  kind: RulesKind;
   /** The type of target that the kind or the preset applies to. */
   target: Target;
   scope: 'application' | 'interface';
@@ -27,7 +28,7 @@ interface Values {
   inputs?: unknown;
 }
 
-function initialValues(kind: RuleKind, target: Target, service: string): Values {
+function initialValues(kind: RulesKind, target: Target, service: string): Values {
   const scope = service.includes(':') ? 'interface' : 'application';
   const fits = target === scope || target === 'applicationOrInterface';
   return { kind, target, scope, name: fits ? service : '', dataId: undefined, groupName: undefined };
@@ -92,12 +93,12 @@ function ConfigFields({ form }: { form: Form<Values> }) {
 }
 
 /** Chooses the kind and the config of a rule, and opens its editor. */
-export function NewRule({ kinds, service, onClose }: { kinds: RuleKind[]; service: string; onClose: () => void }) {
+export function NewRule({ kinds, service, onClose }: { kinds: RulesKind[]; service: string; onClose: () => void }) {
   const t = useT();
   const open = useOpenEditor();
   const form = useForm({ initial: initialValues(kinds[0]!, kinds[0]!.target, service), rules, save: ({ values }) => open(configOf(values)) });
   const { kind } = form.values;
-  const choose = (next: RuleKind) => form.reset({ ...form.values, kind: next, target: next.target, dataId: undefined, groupName: undefined });
+  const choose = (next: RulesKind) => form.reset({ ...form.values, kind: next, target: next.target, dataId: undefined, groupName: undefined });
   return (
     <SaveDialog form={form} local size="medium" title={t.rules.newRule} submit={t.common.continue} onClose={onClose}>
       <FormField form={form} name="kind" label={t.rules.labels.kind} hint={kind.path && <span className="font-mono wrap-anywhere">{kind.path}</span>}>
@@ -125,8 +126,8 @@ export function PresetDialog({
   service,
   onClose,
 }: {
-  preset: Preset;
-  kind: RuleKind;
+  preset: RulesPreset;
+  kind: RulesKind;
   title: string;
   service: string;
   onClose: () => void;

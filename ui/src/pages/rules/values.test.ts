@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { RuleKind, Schema } from '../../api/rules';
+import type { RulesField, RulesKind } from '../../api/generated';
 import { dataIdOf, numberOf, withMember } from './values';
 
-const field = (name: string, more: Partial<Schema>): Schema => ({ name, label: name, type: 'integer', ...more });
+const field = (name: string, more: Partial<RulesField>): RulesField => ({ name, label: name, type: 'integer', ...more });
 
 test('a change drops what loses its meaning, and nothing else', () => {
   const rule = field('rule', {
@@ -21,7 +21,7 @@ test('numbers are never rounded or guessed', () => {
 });
 
 test('the data id of a Dubbo service has both colons', () => {
-  const kind = { suffixes: ['.configurators'] } as RuleKind;
+  const kind = { suffixes: ['.configurators'] } as RulesKind;
   expect(['a.B', 'a.B:1', 'a.B::g'].map((name) => dataIdOf(kind, name, true))).toEqual(['a.B::.configurators', 'a.B:1:.configurators', 'a.B::g.configurators']);
   expect(dataIdOf(kind, 'shop', false)).toBe('shop.configurators');
 });

@@ -1,4 +1,4 @@
-import type { RuleKind, Schema } from '../../api/rules';
+import type { RulesField, RulesKind } from '../../api/generated';
 import { fromPairs, type Pair } from '../../form/values';
 
 export type Members = Record<string, unknown>;
@@ -10,10 +10,10 @@ export const textOf = (value: unknown) => (value && typeof value === 'object' ? 
  * Splits a rule into the parts that a form merges separately, with their values as JSON. A list is a single part,
  * because its items have no identity.
  */
-export const toParts = (root: Schema, value: unknown): Pair[] =>
+export const toParts = (root: RulesField, value: unknown): Pair[] =>
   Object.entries(root.item ? { rules: value } : membersOf(value)).flatMap(([key, part]) => (part === undefined ? [] : { key, value: JSON.stringify(part) }));
 
-export function fromParts(root: Schema, parts: Pair[]): unknown {
+export function fromParts(root: RulesField, parts: Pair[]): unknown {
   const members: Members = Object.fromEntries(Object.entries(fromPairs(parts)).map(([key, text]) => [key, JSON.parse(text)]));
   return root.item ? members.rules : members;
 }
@@ -22,7 +22,7 @@ export function fromParts(root: Schema, parts: Pair[]): unknown {
 export const wordFor = (words: Record<string, string>, key: string) => words[key] ?? key;
 
 /** Returns the fields of this object that the client reads. */
-export function active(schema: Schema, value: Members): Schema[] {
+export function active(schema: RulesField, value: Members): RulesField[] {
   const effective = new Map<string, string>();
   return (schema.fields ?? []).filter((field) => {
     if (field.when && !field.when.in.includes(effective.get(field.when.field) ?? '')) return false;
@@ -32,7 +32,7 @@ export function active(schema: Schema, value: Members): Schema[] {
 }
 
 /** Returns the initial value for a schema. */
-export function initial(schema: Schema): unknown {
+export function initial(schema: RulesField): unknown {
   if (schema.short) return '';
   if (schema.item) return [initial(schema.item)];
   if (!schema.fields) return schema.default;
@@ -47,7 +47,7 @@ export function initial(schema: Schema): unknown {
  * Sets one member and removes the members that become inactive as a result. All other members are preserved, including
  * unknown ones.
  */
-export function withMember(schema: Schema, value: Members, name: string, member: unknown): Members {
+export function withMember(schema: RulesField, value: Members, name: string, member: unknown): Members {
   const next = { ...value, [name]: member };
   const [before, after] = [active(schema, value), active(schema, next)];
   for (const field of before) if (!after.includes(field)) delete next[field.name];
@@ -63,7 +63,7 @@ export const numberOf = (text: string) =>
   /^-?(\d+\.?\d*|\.\d+)$/.test(text.trim()) && Math.abs(Number(text)) <= Number.MAX_SAFE_INTEGER ? Number(text) : text;
 
 /** Returns the data ID that the client reads. The data ID of a Dubbo service always has two colons. */
-export function dataIdOf(kind: RuleKind, target: string, isInterface: boolean): string {
+export function dataIdOf(kind: RulesKind, target: string, isInterface: boolean): string {
   const name = target.trim();
   if (!name || kind.suffixes.some((suffix) => name.endsWith(suffix))) return name;
   return (isInterface ? `${name}::`.split(':', 3).join(':') : name) + kind.suffixes[0];

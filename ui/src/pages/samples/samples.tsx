@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
-import { getSamples, type Sample } from '../../api/session';
+import type { ConsoleSample } from '../../api/generated';
+import { getSamples } from '../../api/session';
 import { useAddress, usePath, useTyped } from '../../app/query';
 import { useT } from '../../i18n';
 import { recall, remember } from '../../lib/persist';
@@ -20,7 +21,7 @@ interface Query {
 
 const colours: Record<string, string> = { curl: 'shell', shell: 'shell', bash: 'shell', xml: 'xml', yaml: 'yaml', properties: 'properties', json: 'json' };
 
-function Shown({ list }: { list: Sample[] }) {
+function Shown({ list }: { list: ConsoleSample[] }) {
   const t = useT();
   const [key, setKey] = useState(() => recall('sample', ''));
   const sample = list.find((one) => one.title === key) ?? list[0];

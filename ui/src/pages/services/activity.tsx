@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Activity as Pulse, Waves } from 'lucide-react';
-import { getActivity, namingKeys, queryInstances, type Happening, type InstanceRow } from '../../api/naming';
+import type { BrowseHappenedLine, BrowseInstanceLine } from '../../api/generated';
+import { getActivity, namingKeys, queryInstances } from '../../api/naming';
 import { usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
@@ -12,7 +13,7 @@ import { Table, type Column } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { Partial } from '../configs/listenerstab';
 
-const levels: Record<Happening['kind'], Level> = {
+const levels: Record<BrowseHappenedLine['kind'], Level> = {
   registered: 'ok',
   healthy: 'ok',
   deregistered: 'unknown',
@@ -24,7 +25,7 @@ const levels: Record<Happening['kind'], Level> = {
 };
 
 // Describes the overrides that an operator set.
-function set(t: Dictionary, { set: did }: Happening): string {
+function set(t: Dictionary, { set: did }: BrowseHappenedLine): string {
   if (!did) return '';
   return [
     did.enabled !== null && (did.enabled ? t.activity.on : t.activity.off),
@@ -35,12 +36,12 @@ function set(t: Dictionary, { set: did }: Happening): string {
     .join(t.activity.and);
 }
 
-type Row = Happening & { i: number; cause: string };
+type Row = BrowseHappenedLine & { i: number; cause: string };
 
-const instanceOf = ({ clusterName, ip, port }: Pick<Happening, 'clusterName' | 'ip' | 'port'>) => `${clusterName}/${ip}:${port}`;
+const instanceOf = ({ clusterName, ip, port }: Pick<BrowseHappenedLine, 'clusterName' | 'ip' | 'port'>) => `${clusterName}/${ip}:${port}`;
 
 // Attaches each unhealthy instance's current cause to the event in which it last became unhealthy.
-function explained(items: Happening[], total: number, sick: InstanceRow[] = []): Row[] {
+function explained(items: BrowseHappenedLine[], total: number, sick: BrowseInstanceLine[] = []): Row[] {
   const causes = new Map(sick.map((row) => [instanceOf(row), row.cause]));
   return items.map((row, i) => {
     const cause = (row.kind === 'unhealthy' && causes.get(instanceOf(row))) || '';

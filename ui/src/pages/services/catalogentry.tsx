@@ -1,7 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { Pencil, Trash2 } from 'lucide-react';
 import { useState } from 'react';
-import { catalogKeys, deleteCatalogEntry, getCatalogEntryHistory, type CatalogEntryVersion, type CatalogEntry } from '../../api/catalog';
+import { catalogKeys, deleteCatalogEntry, getCatalogEntryHistory } from '../../api/catalog';
+import type { CatalogVersion, GovernanceCatalogEntryView } from '../../api/generated';
 import { useAction } from '../../app/mutate';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
@@ -15,10 +16,10 @@ import { Time } from '../../ui/time';
 import { CatalogEntryForm, textsOf, type FieldName } from './catalogform';
 import { isEnding, LifecycleBadge, Successor, useCatalogEntry, useServiceRef } from './catalogparts';
 
-function Changes({ version, before }: { version: CatalogEntryVersion; before: CatalogEntryVersion | undefined }) {
+function Changes({ version, before }: { version: CatalogVersion; before: CatalogVersion | undefined }) {
   const t = useT();
   if (version.removed) return t.catalog.deleted;
-  const shown = (entry: CatalogEntryVersion) => ({
+  const shown = (entry: CatalogVersion) => ({
     ...textsOf(entry),
     lifecycle: t.catalog.lifecycles[entry.lifecycle],
     criticality: entry.criticality ? t.catalog.criticalities[entry.criticality] : '',
@@ -66,7 +67,7 @@ export function CatalogEntryHistory() {
   );
 }
 
-function Front({ entry }: { entry: CatalogEntry }) {
+function Front({ entry }: { entry: GovernanceCatalogEntryView }) {
   const t = useT();
   const { fields } = t.catalog;
   const ref = useServiceRef();

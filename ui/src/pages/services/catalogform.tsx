@@ -1,4 +1,5 @@
-import { catalogKeys, criticalities, getCatalogEntry, lifecycles, saveCatalogEntry, type ServiceRef, type CatalogEntryVersion } from '../../api/catalog';
+import { catalogKeys, criticalities, getCatalogEntry, lifecycles, saveCatalogEntry, type ServiceRef } from '../../api/catalog';
+import type { CatalogVersion } from '../../api/generated';
 import { client } from '../../app/client';
 import { TeamInput, UserInput, ServiceInput } from '../../app/references';
 import { SaveDialog } from '../../form/dialog';
@@ -14,7 +15,7 @@ import { groupRule, serviceNameRule } from './rules';
 export type FieldName = keyof Dictionary['catalog']['fields'];
 
 /** Converts a catalog entry to the string fields that the server accepts. */
-export const textsOf = (entry: Partial<CatalogEntryVersion>): Record<FieldName, string> => ({
+export const textsOf = (entry: Partial<CatalogVersion>): Record<FieldName, string> => ({
   description: entry.description ?? '',
   owner: entry.owner ?? '',
   team: entry.team ?? '',
@@ -42,10 +43,10 @@ function linksRule(text: string) {
 }
 
 /** Edits a catalog entry. Without entry, it creates an entry for a planned service and prompts for its name. */
-export function CatalogEntryForm({ at, entry, onClose }: { at: ServiceRef; entry?: CatalogEntryVersion; onClose: () => void }) {
+export function CatalogEntryForm({ at, entry, onClose }: { at: ServiceRef; entry?: CatalogVersion; onClose: () => void }) {
   const t = useT();
   const { fields } = t.catalog;
-  const valuesOf = (one: Partial<CatalogEntryVersion>) => ({ serviceName: at.serviceName, groupName: at.groupName, ...textsOf(one) });
+  const valuesOf = (one: Partial<CatalogVersion>) => ({ serviceName: at.serviceName, groupName: at.groupName, ...textsOf(one) });
   const form = useForm({
     initial: valuesOf(entry ?? { lifecycle: 'planned' }),
     edit: entry && editing('catalog-entry', () => getCatalogEntry(at), valuesOf),

@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Download } from 'lucide-react';
-import { catalogKeys, exported, getCatalogEntry, type ServiceRef, type Lifecycle, type Party, type Stage } from '../../api/catalog';
+import { catalogKeys, exported, getCatalogEntry, type ServiceRef, type Lifecycle, type Stage } from '../../api/catalog';
+import type { UsageParty } from '../../api/generated';
 import type { Params } from '../../api/http';
 import { useAction } from '../../app/mutate';
 import { useNamespaceNames } from '../../app/namespace';
@@ -42,7 +43,7 @@ export function Successor({ of }: { of: Stage }) {
   return name ? <ServiceLink ns={ns} group={group} service={name} className="font-medium" /> : <span className="text-fg-3">–</span>;
 }
 
-export function PartyName({ party, note }: { party: Party; note?: string | false }) {
+export function PartyName({ party, note }: { party: UsageParty; note?: string | false }) {
   const t = useT();
   const nameOf = useNamespaceNames();
   const here = usePath().ns;

@@ -1,6 +1,6 @@
 // The fields of a cluster's health check, which the cluster form and the new instance form share.
+import type { RegistryClusterDetailV3 } from '../../api/generated';
 import type { ClusterForm } from '../../api/naming';
-import type { ClusterInfo } from '../../api/types';
 import { CheckField, SelectField, TextField } from '../../form/fields';
 import type { Form } from '../../form/form';
 import { integerFrom } from '../../form/rules';
@@ -8,7 +8,7 @@ import { useT } from '../../i18n';
 
 const types = ['TCP', 'PING', 'HTTP', 'MYSQL', 'REDIS', 'GRPC', 'NONE'];
 
-export function checkValuesOf(cluster?: ClusterInfo) {
+export function checkValuesOf(cluster?: RegistryClusterDetailV3) {
   const { type = 'TCP', path = '', headers = '', user = '', pwd = '', cmd = '' } = cluster?.healthChecker ?? {};
   return { type, path, headers, user, pwd, cmd, checkPort: String(cluster?.healthyCheckPort || 80), ownPort: cluster?.useInstancePortForCheck ?? true };
 }
@@ -20,7 +20,7 @@ const hasPort = ({ type, ownPort }: CheckValues) => type !== 'PING' && !ownPort;
 export const checkRules = (values: CheckValues) => ({ checkPort: hasPort(values) && integerFrom(values.checkPort, 1, 65_535) });
 
 /** Returns the health check to save. It keeps the stored settings for which the form has no field. */
-export function checkOf(values: CheckValues, stored: ClusterInfo | undefined): Pick<ClusterForm, 'port' | 'ownPort' | 'checker'> {
+export function checkOf(values: CheckValues, stored: RegistryClusterDetailV3 | undefined): Pick<ClusterForm, 'port' | 'ownPort' | 'checker'> {
   const { type, path, headers, user, pwd, cmd, checkPort, ownPort } = values;
   const port = hasPort(values) ? Number(checkPort) : stored?.healthyCheckPort || 80;
   return { port, ownPort, checker: { ...stored?.healthChecker, type, path, headers, user, pwd, cmd } };

@@ -2,7 +2,8 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Cable, Shuffle } from 'lucide-react';
 import { useState } from 'react';
-import { clientQuery, fleetQuery, type Client, type ClientFull, type Connection, type Use } from '../../api/fleet';
+import { clientQuery, fleetQuery } from '../../api/fleet';
+import type { ClientsClient, ClientsConnection, ClientsUse, ConsoleClientView } from '../../api/generated';
 import { LookEverywhere, within } from '../../app/everywhere';
 import { NamespaceName } from '../../app/namespace';
 import { useAddress, usePaging, usePath, useTyped } from '../../app/query';
@@ -40,7 +41,7 @@ function Clients() {
   const many = (query.data?.nodes.length ?? 0) > 1;
   const complete = query.data && !query.data.truncated && query.data.nodes.every((node) => node.ok);
   const noneDenied = only === 'denied' && !search.q && me.admin && complete;
-  const columns: Column<Client>[] = [
+  const columns: Column<ClientsClient>[] = [
     { key: 'client', title: t.listeners.client, cell: (row) => <ClientLink client={row} /> },
     { key: 'state', title: t.common.state, width: '22%', narrow: '48%', cell: (row) => <ClientState client={row} /> },
     { key: 'registers', title: t.why.registers, wide: true, width: '6rem', align: 'end', cell: (row) => count(row.registers) },
@@ -124,7 +125,7 @@ export function ClientsPage() {
   );
 }
 
-function Uses({ title, rows, ip }: { title: string; rows: Use[]; ip: string }) {
+function Uses({ title, rows, ip }: { title: string; rows: ClientsUse[]; ip: string }) {
   const t = useT();
   if (!rows.length) return null;
   return (
@@ -155,15 +156,15 @@ function Uses({ title, rows, ip }: { title: string; rows: Use[]; ip: string }) {
 }
 
 /** Lists the nodes that a client is connected to. A naming connection can be moved to another node. */
-function Nodes({ client }: { client: ClientFull }) {
+function Nodes({ client }: { client: ConsoleClientView }) {
   const t = useT();
   const me = useMe();
-  const [moving, setMoving] = useState<Connection>();
-  const others = (of: Connection) => client.answered.filter((node) => node.ok && node.address !== of.node).map((node) => node.address);
+  const [moving, setMoving] = useState<ClientsConnection>();
+  const others = (of: ClientsConnection) => client.answered.filter((node) => node.ok && node.address !== of.node).map((node) => node.address);
   return client.nodes.map((node) => (
     <span key={node} className="flex flex-wrap items-center gap-2">
       <span>{node}</span>
-      {client.detail.connections
+      {client.detail?.connections
         .filter((one) => one.movable && one.node === node)
         .map((one) => (
           <Button
@@ -180,10 +181,10 @@ function Nodes({ client }: { client: ClientFull }) {
   ));
 }
 
-function Body({ client }: { client: ClientFull }) {
+function Body({ client }: { client: ConsoleClientView }) {
   const t = useT();
   const { ns } = usePath();
-  const { configs, instances, subscriptions, lookups } = client.detail;
+  const { configs = [], instances = [], subscriptions = [], lookups } = client.detail ?? {};
   return (
     <>
       <PageHead

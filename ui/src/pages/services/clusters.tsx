@@ -1,7 +1,7 @@
 import { HeartPulse, Pencil } from 'lucide-react';
 import { useState } from 'react';
+import type { RegistryClusterDetailV3, RegistryServiceDetailV3 } from '../../api/generated';
 import { getService, updateCluster } from '../../api/naming';
-import type { ClusterInfo, ServiceDetail } from '../../api/types';
 import { usePath } from '../../app/query';
 import { SaveDialog } from '../../form/dialog';
 import { PairsField } from '../../form/fields';
@@ -16,9 +16,9 @@ import { Card, Facts } from '../../ui/page';
 import { Blank, Strip } from '../../ui/states';
 import { CheckFields, checkOf, checkRules, checkValuesOf } from './check';
 
-const valuesOf = (cluster: ClusterInfo) => ({ ...checkValuesOf(cluster), metadata: toPairs(cluster.metadata) });
+const valuesOf = (cluster: RegistryClusterDetailV3) => ({ ...checkValuesOf(cluster), metadata: toPairs(cluster.metadata) });
 
-function ClusterForm({ cluster, onClose }: { cluster: ClusterInfo; onClose: () => void }) {
+function ClusterForm({ cluster, onClose }: { cluster: RegistryClusterDetailV3; onClose: () => void }) {
   const t = useT();
   const { ns, group, name } = usePath();
   const at = { ns, group, service: name };
@@ -45,7 +45,7 @@ function ClusterForm({ cluster, onClose }: { cluster: ClusterInfo; onClose: () =
   );
 }
 
-const described = (t: Dictionary, c: ClusterInfo) =>
+const described = (t: Dictionary, c: RegistryClusterDetailV3) =>
   c.healthChecker?.type === 'NONE'
     ? t.common.none
     : c.healthChecker?.type === 'PING'
@@ -55,9 +55,9 @@ const described = (t: Dictionary, c: ClusterInfo) =>
           .join(' · ');
 
 /** Lists the clusters of a service and their health checks. */
-export function ClustersTab({ service, why }: { service: ServiceDetail; why: string | false }) {
+export function ClustersTab({ service, why }: { service: RegistryServiceDetailV3; why: string | false }) {
   const t = useT();
-  const [edited, setEdited] = useState<ClusterInfo>();
+  const [edited, setEdited] = useState<RegistryClusterDetailV3>();
   const clusters = Object.values(service.clusterMap ?? {});
   if (!clusters.length)
     return (

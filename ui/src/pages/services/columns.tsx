@@ -1,5 +1,5 @@
 import { Trash2 } from 'lucide-react';
-import type { ServiceRow } from '../../api/naming';
+import type { BrowseServiceLine } from '../../api/generated';
 import { NamespaceName } from '../../app/namespace';
 import type { Dictionary } from '../../i18n/dictionary';
 import { number } from '../../lib/time';
@@ -19,7 +19,7 @@ const fastBurn = 14.4;
 
 const none = <span className="text-fg-3">–</span>;
 
-function marks(t: Dictionary, { card: entry, instances }: ServiceRow) {
+function marks(t: Dictionary, { card: entry, instances }: BrowseServiceLine) {
   return (
     entry && (
       <div className="flex flex-wrap gap-1 py-1">
@@ -37,9 +37,15 @@ function marks(t: Dictionary, { card: entry, instances }: ServiceRow) {
 }
 
 /** Returns the columns of the service list for a view. The state view omits the owner column if no row has an owner. */
-export function columns(t: Dictionary, view: View, everywhere: boolean, hasOwners: boolean, onDelete: (row: ServiceRow) => void): Column<ServiceRow>[] {
+export function columns(
+  t: Dictionary,
+  view: View,
+  everywhere: boolean,
+  hasOwners: boolean,
+  onDelete: (row: BrowseServiceLine) => void,
+): Column<BrowseServiceLine>[] {
   const { fields } = t.catalog;
-  const name: Column<ServiceRow> = {
+  const name: Column<BrowseServiceLine> = {
     key: 'serviceName',
     title: t.services.name,
     sortable: true,
@@ -57,7 +63,7 @@ export function columns(t: Dictionary, view: View, everywhere: boolean, hasOwner
       </div>
     ),
   };
-  const state: Column<ServiceRow> = {
+  const state: Column<BrowseServiceLine> = {
     key: 'state',
     title: t.common.state,
     width: '8.5rem',
@@ -77,7 +83,7 @@ export function columns(t: Dictionary, view: View, everywhere: boolean, hasOwner
       </span>
     ),
   };
-  const owner: Column<ServiceRow> = {
+  const owner: Column<BrowseServiceLine> = {
     key: 'owner',
     title: fields.owner,
     sortable: true,
@@ -85,7 +91,7 @@ export function columns(t: Dictionary, view: View, everywhere: boolean, hasOwner
     width: '13%',
     cell: ({ card: entry }) => <span className="wrap-anywhere">{[entry?.owner, entry?.team].filter(Boolean).join(' · ') || none}</span>,
   };
-  const sla: Column<ServiceRow> = {
+  const sla: Column<BrowseServiceLine> = {
     key: 'sla',
     title: t.sla.title,
     sortable: true,

@@ -1,7 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { useState, type ReactNode } from 'react';
-import { catalogKeys, getDependencies, getFindings, type Coverage, type Edge, type Party, type Rows } from '../../api/catalog';
+import { catalogKeys, getDependencies, getFindings, type Coverage, type Rows } from '../../api/catalog';
+import type { UsageEdge, UsageParty } from '../../api/generated';
 import { useAddress, usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { absolute, number } from '../../lib/time';
@@ -81,7 +82,7 @@ function Section<T>({ title, of, children }: { title: string; of: Rows<T>; child
   );
 }
 
-function Parties({ label, all }: { label: string; all: (Party & { distance?: number })[] }) {
+function Parties({ label, all }: { label: string; all: (UsageParty & { distance?: number })[] }) {
   const t = useT();
   return (
     <ul aria-label={label} className="grid gutter gap-x-6 gap-y-1.5 pb-4 text-sm sm:grid-cols-2 xl:grid-cols-3">
@@ -94,9 +95,9 @@ function Parties({ label, all }: { label: string; all: (Party & { distance?: num
   );
 }
 
-const edgeKey = (edge: Edge) => JSON.stringify([edge.from, edge.to]);
+const edgeKey = (edge: UsageEdge) => JSON.stringify([edge.from, edge.to]);
 
-function Edges({ label, edges }: { label: string; edges: Edge[] }) {
+function Edges({ label, edges }: { label: string; edges: UsageEdge[] }) {
   const t = useT();
   return (
     <Table

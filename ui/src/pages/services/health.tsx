@@ -1,4 +1,4 @@
-import type { ServiceRow } from '../../api/naming';
+import type { BrowseServiceLine } from '../../api/generated';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
 import { number } from '../../lib/time';
@@ -7,25 +7,25 @@ import { Strip } from '../../ui/states';
 import { Badge, State, type Level } from '../../ui/status';
 
 /** Reports whether a service has healthy instances but none of them receives traffic. */
-export const isOffline = (row: Pick<ServiceRow, 'healthy' | 'serving'>) => row.healthy > 0 && row.serving === 0;
+export const isOffline = (row: Pick<BrowseServiceLine, 'healthy' | 'serving'>) => row.healthy > 0 && row.serving === 0;
 
 /** Returns the number of instances that would serve if a rollout did not exclude them. They do not count as expected. */
-export const standbyOf = (row: ServiceRow) => Math.max(0, row.instances - row.expected);
+export const standbyOf = (row: BrowseServiceLine) => Math.max(0, row.instances - row.expected);
 
 /** Returns the number of instances that a service has or, while it has lost some, should have. */
-export const totalOf = (row: ServiceRow) => row.expected + standbyOf(row);
+export const totalOf = (row: BrowseServiceLine) => row.expected + standbyOf(row);
 
 /** The server's severity of a service, as a status color. */
-export const levelOf = ({ level }: Pick<ServiceRow, 'level'>): Level => (level === 'idle' ? 'unknown' : level);
+export const levelOf = ({ level }: Pick<BrowseServiceLine, 'level'>): Level => (level === 'idle' ? 'unknown' : level);
 
 /** Returns the label for a service's state. The recorded state lags by a second, so the level takes precedence. */
-export function stateWord(t: Dictionary, level: ServiceRow['level'], state?: string): string {
+export function stateWord(t: Dictionary, level: BrowseServiceLine['level'], state?: string): string {
   if (level === 'warn') return state === 'shrunk' || state === 'flapping' ? t.sla.states[state] : t.sla.counts.degraded;
   return { bad: t.sla.states.down, ok: t.sla.states.up, idle: t.services.empty }[level];
 }
 
 /** The state of a service, with its icon. */
-export function StateOf({ row }: { row: ServiceRow }) {
+export function StateOf({ row }: { row: BrowseServiceLine }) {
   const t = useT();
   const lifecycle = row.card?.lifecycle;
   if (!row.instances && (lifecycle === 'planned' || lifecycle === 'retired')) return <State level="unknown">{t.catalog.lifecycles[lifecycle]}</State>;
@@ -38,10 +38,10 @@ export function StateOf({ row }: { row: ServiceRow }) {
   );
 }
 
-const useWords = (row: ServiceRow) => useT().services.protectedText(row.healthy, row.instances, `${number(row.protectThreshold * 100)}%`);
+const useWords = (row: BrowseServiceLine) => useT().services.protectedText(row.healthy, row.instances, `${number(row.protectThreshold * 100)}%`);
 
 /** Indicates that a service's protection threshold is active, so callers also receive unhealthy instances. */
-export function Protected({ row }: { row: ServiceRow }) {
+export function Protected({ row }: { row: BrowseServiceLine }) {
   const t = useT();
   const words = useWords(row);
   if (!row.protected) return null;
@@ -55,7 +55,7 @@ export function Protected({ row }: { row: ServiceRow }) {
 }
 
 /** The protection threshold notice in full, for the service's page. */
-export function ProtectedStrip({ row }: { row: ServiceRow }) {
+export function ProtectedStrip({ row }: { row: BrowseServiceLine }) {
   const words = useWords(row);
   return row.protected ? (
     <div className="mb-4">

@@ -1,5 +1,5 @@
 import { Power, PowerOff, RotateCcw, Scale, ServerOff, Unplug, Wrench } from 'lucide-react';
-import type { InstanceRow } from '../../api/naming';
+import type { BrowseInstanceLine } from '../../api/generated';
 import { TextField } from '../../form/fields';
 import { useForm } from '../../form/form';
 import { numberFrom } from '../../form/rules';
@@ -12,7 +12,7 @@ import { KeepForm } from './keptdrains';
 type InstanceAction = 'enable' | 'disable' | 'weight' | 'reset' | 'deregister';
 
 /** A bulk action on the given instances, or a request to disable all instances on a host. */
-export type InstanceAsk = { action: InstanceAction | 'keep'; rows: InstanceRow[] } | { host: string };
+export type InstanceAsk = { action: InstanceAction | 'keep'; rows: BrowseInstanceLine[] } | { host: string };
 
 interface AskProps {
   ns: string;
@@ -21,7 +21,7 @@ interface AskProps {
   onDone: () => void;
 }
 
-const chosen = ({ groupName, serviceName, clusterName, ip, port, ephemeral }: Partial<InstanceRow>) => ({
+const chosen = ({ groupName, serviceName, clusterName, ip, port, ephemeral }: Partial<BrowseInstanceLine>) => ({
   groupName,
   serviceName,
   clusterName,
@@ -42,7 +42,7 @@ export function InstanceActions({ ns, ask, onClose, onDone }: AskProps) {
       ['services', ns],
     ],
     done: t.instances.done,
-    again: (items: { target: Partial<InstanceRow> }[]) => items.map(({ target }) => chosen(target)),
+    again: (items: { target: Partial<BrowseInstanceLine> }[]) => items.map(({ target }) => chosen(target)),
     onClose,
     onDone,
   };
@@ -79,7 +79,7 @@ export function InstanceActions({ ns, ask, onClose, onDone }: AskProps) {
 }
 
 /** The bulk actions for the selected instances. Each action shows a preview first. */
-export function InstanceBar({ rows, onAsk }: { rows: InstanceRow[]; onAsk: (ask: InstanceAsk) => void }) {
+export function InstanceBar({ rows, onAsk }: { rows: BrowseInstanceLine[]; onAsk: (ask: InstanceAsk) => void }) {
   const t = useT();
   const several = rows.some((row) => row.namespaceId !== rows[0]!.namespaceId);
   const why = (rows.some((row) => !row.may.includes('w')) && t.configs.mayNot) || (several && t.instances.oneNamespace);

@@ -1,6 +1,7 @@
 import { RotateCcw } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
-import { batchWrite, queryInstances, type InstanceRow } from '../../api/naming';
+import type { BrowseInstanceLine } from '../../api/generated';
+import { batchWrite, queryInstances } from '../../api/naming';
 import { SaveDialog } from '../../form/dialog';
 import { FieldGroup, PairsField, TextField } from '../../form/fields';
 import { editing, useForm } from '../../form/form';
@@ -24,7 +25,7 @@ function Source({ set, client }: { set: boolean; client: ReactNode }) {
 }
 
 // Shows the source of a metadata value. An override also shows the client's value, and an unsaved edit has no source.
-function MetadataSource({ row, pair }: { row: InstanceRow; pair: Pair }) {
+function MetadataSource({ row, pair }: { row: BrowseInstanceLine; pair: Pair }) {
   const t = useT();
   const client = row.client?.metadata?.[pair.key];
   if (row.metadata?.[pair.key] !== pair.value) return <Badge level="warn">{t.instances.unsaved}</Badge>;
@@ -36,9 +37,9 @@ function MetadataSource({ row, pair }: { row: InstanceRow; pair: Pair }) {
   );
 }
 
-const valuesOf = (row: InstanceRow) => ({ weight: String(row.weight), enabled: row.enabled, metadata: toPairs(row.metadata) });
+const valuesOf = (row: BrowseInstanceLine) => ({ weight: String(row.weight), enabled: row.enabled, metadata: toPairs(row.metadata) });
 
-async function readInstance({ namespaceId, groupName, serviceName, clusterName, ip, port }: InstanceRow): Promise<InstanceRow> {
+async function readInstance({ namespaceId, groupName, serviceName, clusterName, ip, port }: BrowseInstanceLine): Promise<BrowseInstanceLine> {
   const { pageItems } = await queryInstances({ namespaceId, groupName, serviceName, clusterName, q: ip, pageNo: 1, pageSize: 500 });
   const found = pageItems.find((one) => one.serviceName === serviceName && one.ip === ip && one.port === port);
   if (!found) throw new Error(texts().errors.missing);
@@ -46,13 +47,13 @@ async function readInstance({ namespaceId, groupName, serviceName, clusterName, 
 }
 
 // The parameter replaces all overrides. A null hides a key that the client registers.
-function metadataParam(row: InstanceRow, pairs: Pair[]): string {
+function metadataParam(row: BrowseInstanceLine, pairs: Pair[]): string {
   const hidden = Object.keys(row.client?.metadata ?? row.metadata ?? {}).map((key) => [key, null]);
   return JSON.stringify({ ...Object.fromEntries(hidden), ...fromPairs(pairs) });
 }
 
 /** Edits the weight, enabled state and metadata of an instance, and shows the source of each value. */
-export function InstanceForm({ row, onClose }: { row: InstanceRow; onClose: () => void }) {
+export function InstanceForm({ row, onClose }: { row: BrowseInstanceLine; onClose: () => void }) {
   const t = useT();
   const change = useInstanceWrite(row, onClose);
   const [latest, setLatest] = useState(row); // the instance that the form was last merged with

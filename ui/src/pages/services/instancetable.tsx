@@ -2,7 +2,8 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Eye, Pencil, Workflow } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
-import { batchWrite, namingKeys, queryInstances, type InstanceRow } from '../../api/naming';
+import type { BrowseInstanceLine } from '../../api/generated';
+import { batchWrite, namingKeys, queryInstances } from '../../api/naming';
 import { isEverywhere } from '../../app/everywhere';
 import { NamespaceName } from '../../app/namespace';
 import { useAddress, usePaging, useTyped } from '../../app/query';
@@ -25,11 +26,11 @@ import { InstanceForm } from './instanceform';
 import { useInstanceWrite } from './instancewrite';
 import { KeptDrains } from './keptdrains';
 
-const instanceKey = (row: InstanceRow) => `${row.groupName}/${row.serviceName}/${row.clusterName}/${row.ip}:${row.port}/${row.ephemeral}`;
+const instanceKey = (row: BrowseInstanceLine) => `${row.groupName}/${row.serviceName}/${row.clusterName}/${row.ip}:${row.port}/${row.ephemeral}`;
 
-const address = (row: InstanceRow) => (row.ip.includes(':') ? `[${row.ip}]:${row.port}` : `${row.ip}:${row.port}`);
+const address = (row: BrowseInstanceLine) => (row.ip.includes(':') ? `[${row.ip}]:${row.port}` : `${row.ip}:${row.port}`);
 
-function OnOff({ row }: { row: InstanceRow }) {
+function OnOff({ row }: { row: BrowseInstanceLine }) {
   const t = useT();
   const change = useInstanceWrite(row);
   const toggle = (on: boolean) => {
@@ -46,7 +47,7 @@ function OnOff({ row }: { row: InstanceRow }) {
 }
 
 // Shows an instance's state and, if it is unhealthy, the cause.
-function InstanceState({ row }: { row: InstanceRow }) {
+function InstanceState({ row }: { row: BrowseInstanceLine }) {
   const t = useT();
   const own = row.enabled ? row.weight <= 0 && t.instances.zeroWeight : row.kept ? t.instances.kept.state : t.instances.off;
   // A rollout has the last word: it can exclude an instance, or fall back to one that its client disabled.
@@ -74,8 +75,8 @@ function InstanceState({ row }: { row: InstanceRow }) {
   );
 }
 
-function columns(t: Dictionary, over: boolean, onEdit: (row: InstanceRow) => void, everywhere: boolean): Column<InstanceRow>[] {
-  const service: Column<InstanceRow> = {
+function columns(t: Dictionary, over: boolean, onEdit: (row: BrowseInstanceLine) => void, everywhere: boolean): Column<BrowseInstanceLine>[] {
+  const service: Column<BrowseInstanceLine> = {
     key: 'serviceName',
     title: t.services.name,
     sortable: true,
@@ -209,7 +210,7 @@ export function InstanceTable({ ns, of, clusters = [], actions }: Props) {
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined, page: undefined }));
   const [meta, setMeta] = useTyped(search.meta ?? '', (value) => change({ meta: value || undefined, page: undefined }));
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
-  const [editing, setEditing] = useState<InstanceRow>();
+  const [editing, setEditing] = useState<BrowseInstanceLine>();
   const [asking, setAsking] = useState<InstanceAsk>();
   const everywhere = !of && isEverywhere(search);
   const asked = {

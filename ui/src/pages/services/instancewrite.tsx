@@ -1,6 +1,6 @@
 import { useState } from 'react';
-import type { InstanceRow } from '../../api/naming';
-import { dryRun, perform, type Preview, type Write } from '../../api/preview';
+import type { BrowseInstanceLine, ServicePreview } from '../../api/generated';
+import { dryRun, perform, type Write } from '../../api/preview';
 import { useAction, type Action } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { Confirm } from '../../ui/confirm';
@@ -13,16 +13,16 @@ interface Change {
   /** The success message. */
   done: string;
   /** The preview that the user is asked to confirm. */
-  preview?: Preview;
+  preview?: ServicePreview;
 }
 
-const warningsOf = (preview?: Preview) => preview?.effects.flatMap((effect) => effect.warnings ?? []) ?? [];
+const warningsOf = (preview?: ServicePreview) => preview?.effects.flatMap((effect) => effect.warnings ?? []) ?? [];
 
 /** Changes an instance immediately, or after a confirmation if the server's preview has a warning. */
-export function useInstanceWrite(row: InstanceRow, onDone?: () => void) {
+export function useInstanceWrite(row: BrowseInstanceLine, onDone?: () => void) {
   const t = useT();
   const [asking, setAsking] = useState<Change>();
-  const options: Action<Change, Preview | false> = {
+  const options: Action<Change, ServicePreview | false> = {
     run: async ({ write, preview: confirmed }) => {
       const preview = confirmed ? undefined : await dryRun(write);
       if (preview && warningsOf(preview).length) return preview;

@@ -2,7 +2,8 @@ import { useQuery } from '@tanstack/react-query';
 import { Wrench } from 'lucide-react';
 import { useState } from 'react';
 import { ApiError } from '../../api/errors';
-import { endKeptDrain, listKeptDrains, startKeptDrain, type KeptDrain } from '../../api/traffic';
+import type { RolloutKeptDrain } from '../../api/generated';
+import { endKeptDrain, listKeptDrains, startKeptDrain } from '../../api/traffic';
 import { useAction } from '../../app/mutate';
 import { NamespaceName } from '../../app/namespace';
 import { may, useMe } from '../../app/server';
@@ -82,10 +83,10 @@ interface Props {
 export function KeptDrains({ ns, of }: Props) {
   const t = useT();
   const me = useMe();
-  const [ending, setEnding] = useState<KeptDrain>();
+  const [ending, setEnding] = useState<RolloutKeptDrain>();
   const query = useQuery({ queryKey: ['instances', ns, 'kept drains'], queryFn: () => listKeptDrains({ namespaceId: ns, all: !ns }) });
   const end = useAction({
-    run: ({ namespaceId, ip, port }: KeptDrain) => endKeptDrain({ namespaceId, ip, port }),
+    run: ({ namespaceId, ip, port }: RolloutKeptDrain) => endKeptDrain({ namespaceId, ip, port }),
     done: (_, drain) => t.instances.kept.ended(drain.address),
     stale,
     then: () => setEnding(undefined),

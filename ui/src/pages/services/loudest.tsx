@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Gauge } from 'lucide-react';
-import { loudestQuery, type LoudClient } from '../../api/fleet';
+import { loudestQuery } from '../../api/fleet';
+import type { ClientsLoudClient } from '../../api/generated';
 import { useT } from '../../i18n';
 import { number } from '../../lib/time';
 import { Card } from '../../ui/page';
@@ -14,7 +15,7 @@ const muted = (text: string) => <span className="text-fg-3">{text}</span>;
 export function Loudest() {
   const t = useT().why.loudest;
   const query = useQuery({ ...loudestQuery, refetchInterval: 5000 });
-  const columns: Column<LoudClient>[] = [
+  const columns: Column<ClientsLoudClient>[] = [
     {
       key: 'address',
       title: t.address,

@@ -1,7 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { Wrench } from 'lucide-react';
 import { useState } from 'react';
-import { mcpServerQuery, type McpServer, type McpTool } from '../../api/mcp';
+import type { McpServer } from '../../api/generated';
+import { mcpServerQuery, type McpTool } from '../../api/mcp';
 import { usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { linkLook, ServiceLink } from '../../ui/link';
@@ -17,12 +18,12 @@ function Versions({ server, selected, onSelect }: { server: McpServer; selected:
   return (
     <Card title={words.versions}>
       <ul aria-label={words.versions} className="-m-1 max-h-96 overflow-y-auto p-1 text-sm">
-        {[...server.allVersions].reverse().map((one) => (
+        {(server.allVersions ?? []).toReversed().map((one) => (
           <li key={one.version} className="flex flex-wrap items-center gap-x-2">
             <button
               type="button"
               aria-pressed={one.version === selected}
-              onClick={() => onSelect(one.version)}
+              onClick={() => onSelect(one.version ?? '')}
               className={`min-h-8 min-w-6 text-left wrap-anywhere ${one.version === selected ? 'font-semibold' : linkLook}`}
             >
               {one.version}
@@ -46,8 +47,8 @@ function Tools({ spec }: { spec: McpServer['toolSpec'] }) {
     <Table<McpTool>
       label={t.mcp.tools}
       rows={spec.tools}
-      rowKey={(tool) => tool.name}
-      nameOf={(tool) => tool.name}
+      rowKey={(tool) => tool.name ?? ''}
+      nameOf={(tool) => tool.name ?? ''}
       columns={[
         {
           key: 'name',
@@ -56,7 +57,7 @@ function Tools({ spec }: { spec: McpServer['toolSpec'] }) {
           cell: (tool) => (
             <span className="flex flex-wrap items-center gap-x-2">
               <span className="font-mono text-xs wrap-anywhere">{tool.name}</span>
-              {spec.toolsMeta?.[tool.name]?.enabled === false && <Badge level="warn">{t.mcp.disabled}</Badge>}
+              {spec.toolsMeta?.[tool.name ?? '']?.enabled === false && <Badge level="warn">{t.mcp.disabled}</Badge>}
             </span>
           ),
         },
@@ -71,6 +72,7 @@ function Version({ server }: { server: McpServer }) {
   const t = useT();
   const { ns } = usePath();
   const { exportPath, serviceRef } = server.remoteServerConfig ?? {};
+  const { groupName, serviceName } = serviceRef ?? {};
   return (
     <>
       <Card title={t.mcp.kind} actions={!server.enabled && <Badge level="warn">{t.mcp.disabled}</Badge>}>
@@ -81,7 +83,7 @@ function Version({ server }: { server: McpServer }) {
             [t.common.description, server.description],
             [t.mcp.protocol, server.protocol],
             [t.checks.path, exportPath],
-            serviceRef && [t.samples.service, <ServiceLink key="s" ns={ns} group={serviceRef.groupName} service={serviceRef.serviceName} />],
+            groupName && serviceName ? [t.samples.service, <ServiceLink key="s" ns={ns} group={groupName} service={serviceName} />] : undefined,
           ]}
         />
       </Card>
@@ -94,8 +96,8 @@ function Version({ server }: { server: McpServer }) {
 
 function McpTab({ server }: { server: McpServer }) {
   const t = useT();
-  const [selected, setSelected] = useState(server.version);
-  const query = useQuery(mcpServerQuery(usePath().ns, server.name, selected));
+  const [selected, setSelected] = useState(server.version ?? '');
+  const query = useQuery(mcpServerQuery(usePath().ns, server.name ?? '', selected));
   return (
     <div className="grid items-start gap-4 lg:grid-cols-3">
       <Versions server={server} selected={selected} onSelect={setSelected} />

@@ -1,5 +1,5 @@
 import { useNavigate } from '@tanstack/react-router';
-import type { Client } from '../../api/fleet';
+import type { ClientsClient } from '../../api/generated';
 import { moveClient } from '../../api/naming';
 import { usePath } from '../../app/query';
 import { SaveDialog } from '../../form/dialog';
@@ -8,7 +8,7 @@ import { useForm } from '../../form/form';
 import { useT } from '../../i18n';
 
 /** Prompts for the node to move a client to, and explains the consequences. */
-export function MoveDialog({ id, client, others, onClose }: { id: string; client: Client; others: string[]; onClose: () => void }) {
+export function MoveDialog({ id, client, others, onClose }: { id: string; client: ClientsClient; others: string[]; onClose: () => void }) {
   const t = useT();
   const { ns } = usePath();
   const navigate = useNavigate();

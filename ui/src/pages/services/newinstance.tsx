@@ -1,4 +1,5 @@
 import { useState } from 'react';
+import type { RegistryServiceDetailV3 } from '../../api/generated';
 import {
   deregisterPersistent,
   getService,
@@ -8,7 +9,6 @@ import {
   type PersistentInstance,
   type ServiceName,
 } from '../../api/naming';
-import type { ServiceDetail } from '../../api/types';
 import { SaveDialog } from '../../form/dialog';
 import { PairsField, TextField } from '../../form/fields';
 import { useForm } from '../../form/form';
@@ -32,7 +32,7 @@ async function isRegistered(at: ServiceName, { ip, port, clusterName }: Persiste
 }
 
 /** Adds an instance to a persistent service. The first instance of a cluster can also set its health check. */
-export function NewInstanceForm({ service, onClose }: { service: ServiceDetail; onClose: () => void }) {
+export function NewInstanceForm({ service, onClose }: { service: RegistryServiceDetailV3; onClose: () => void }) {
   const t = useT();
   const at = { ns: service.namespaceId, group: service.groupName, service: service.serviceName };
   const defaultCheck = checkValuesOf();

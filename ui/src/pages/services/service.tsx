@@ -2,8 +2,8 @@ import { useQuery } from '@tanstack/react-query';
 import { Link, useNavigate } from '@tanstack/react-router';
 import { Pencil, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
-import { deleteService, getService, namingKeys, queryServices, type ServiceRow } from '../../api/naming';
-import type { ServiceDetail } from '../../api/types';
+import type { BrowseServiceLine, RegistryServiceDetailV3 } from '../../api/generated';
+import { deleteService, getService, namingKeys, queryServices } from '../../api/naming';
 import { useAction } from '../../app/mutate';
 import { useAddress, usePath } from '../../app/query';
 import { may, useMe } from '../../app/server';
@@ -48,7 +48,7 @@ function Crumbs({ ns, group }: { ns: string; group: string }) {
   );
 }
 
-function InstancesTab({ service, why }: { service: ServiceDetail | undefined; why: string | false }) {
+function InstancesTab({ service, why }: { service: RegistryServiceDetailV3 | undefined; why: string | false }) {
   const t = useT();
   const { ns, group, name } = usePath();
   const [adding, setAdding] = useState(false);
@@ -96,7 +96,7 @@ function DeniedMark() {
   return mode === 'enforce' && Boolean(some) && <Badge level="bad">{t.callers.someDenied}</Badge>;
 }
 
-function Body({ service, row }: { service: ServiceDetail | undefined; row: ServiceRow | undefined }) {
+function Body({ service, row }: { service: RegistryServiceDetailV3 | undefined; row: BrowseServiceLine | undefined }) {
   const t = useT();
   const me = useMe();
   const { ns, group, name } = usePath();

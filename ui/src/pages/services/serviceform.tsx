@@ -1,5 +1,5 @@
+import type { RegistryServiceDetailV3 } from '../../api/generated';
 import { createService, getService, updateService, type ServiceName } from '../../api/naming';
-import type { ServiceDetail } from '../../api/types';
 import { SaveDialog } from '../../form/dialog';
 import { PairsField, SelectField, TextField } from '../../form/fields';
 import { editing, useForm } from '../../form/form';
@@ -10,12 +10,12 @@ import { groupRule, serviceNameRule } from './rules';
 
 interface Props {
   ns: string;
-  service?: ServiceDetail;
+  service?: RegistryServiceDetailV3;
   onClose: () => void;
   onDone?: (name: ServiceName) => void;
 }
 
-const valuesOf = (service?: ServiceDetail) => ({
+const valuesOf = (service?: RegistryServiceDetailV3) => ({
   serviceName: service?.serviceName ?? '',
   groupName: service?.groupName ?? 'DEFAULT_GROUP',
   protectThreshold: String(service?.protectThreshold ?? 0),

@@ -2,7 +2,8 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useNavigate } from '@tanstack/react-router';
 import { Boxes, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
-import { deleteService, namingKeys, queryServices, type ServicePage, type ServiceRow } from '../../api/naming';
+import type { BrowseServiceLine, BrowseServicesPage } from '../../api/generated';
+import { deleteService, namingKeys, queryServices } from '../../api/naming';
 import { isEverywhere, LookEverywhere, within } from '../../app/everywhere';
 import { useAction } from '../../app/mutate';
 import { useAddress, usePaging, usePath, useTyped } from '../../app/query';
@@ -25,7 +26,7 @@ import { useRefresh } from './slaparts';
 import { columns, views, type View } from './columns';
 import { ServiceForm } from './serviceform';
 
-function Summary({ page }: { page: ServicePage | undefined }) {
+function Summary({ page }: { page: BrowseServicesPage | undefined }) {
   const t = useT();
   const [search, change] = useAddress();
   const me = useMe();
@@ -126,7 +127,7 @@ export function ServicesPage() {
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined, page: undefined }));
   const [meta, setMeta] = useTyped(search.meta ?? '', (value) => change({ meta: value || undefined, page: undefined }));
   const [creating, setCreating] = useState(false);
-  const [deleting, setDeleting] = useState<ServiceRow>();
+  const [deleting, setDeleting] = useState<BrowseServiceLine>();
   const [emptying, setEmptying] = useState(false);
   const [planning, setPlanning] = useState(false);
   const everywhere = isEverywhere(search);
@@ -155,7 +156,7 @@ export function ServicesPage() {
     refetchInterval: useRefresh() && (view === 'sla' ? 5000 : 15_000),
   });
   const remove = useAction({
-    run: (row: ServiceRow) => deleteService({ ns: row.namespaceId, group: row.groupName, service: row.serviceName }),
+    run: (row: BrowseServiceLine) => deleteService({ ns: row.namespaceId, group: row.groupName, service: row.serviceName }),
     done: (_, row) => t.services.deleted(row.serviceName),
     stale: [['services', ns]],
     then: () => setDeleting(undefined),

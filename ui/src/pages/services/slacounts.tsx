@@ -1,4 +1,4 @@
-import type { Board } from '../../api/reliability';
+import type { SlaBoard } from '../../api/generated';
 import { useT } from '../../i18n';
 import { number } from '../../lib/time';
 import { Strip } from '../../ui/states';
@@ -16,7 +16,7 @@ const tiles = [
 const tints = { bad: 'bg-bad-soft', warn: 'bg-warn-soft', ok: undefined };
 
 /** Summarizes how well the services of a namespace meet their objectives. */
-export function Counts({ board }: { board: Board | undefined }) {
+export function Counts({ board }: { board: SlaBoard | undefined }) {
   const t = useT();
   return (
     <div className="mb-4 flex flex-col gap-4">

@@ -1,6 +1,7 @@
 import { Link } from '@tanstack/react-router';
 import type { ReactNode } from 'react';
-import type { ServiceState, Summary } from '../../api/reliability';
+import type { SlaSummary } from '../../api/generated';
+import type { ServiceState } from '../../api/reliability';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
@@ -68,7 +69,7 @@ export function Budget({ left }: { left: number }) {
 export const dayLooks = { fine: 'h-1/2 bg-ok opacity-70', within: 'h-3/4 bg-warn', missed: 'h-full bg-bad', unobserved: 'h-1/4 bg-line' };
 
 /** One bar for each day. */
-export function Days({ of, className }: { of: Summary; className: string }) {
+export function Days({ of, className }: { of: SlaSummary; className: string }) {
   const t = useT();
   const allowed = of.budgetSeconds / of.objective.days;
   return (

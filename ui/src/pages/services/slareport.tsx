@@ -1,7 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { Pencil } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
-import { getReport, resetObjective, saveObjective, slaKey, type Objective, type Report, type Timing } from '../../api/reliability';
+import type { SlaObjective, SlaReport as Report, SlaTiming } from '../../api/generated';
+import { getReport, resetObjective, saveObjective, slaKey } from '../../api/reliability';
 import { useAction } from '../../app/mutate';
 import { SaveDialog } from '../../form/dialog';
 import { CheckField, TextField } from '../../form/fields';
@@ -19,7 +20,7 @@ import { Partial } from '../configs/listenerstab';
 import { levelOf, stateWord } from './health';
 import { Budget, dayLooks, Days, percent, StateName, Tile, useRefresh } from './slaparts';
 
-const valuesOf = ({ target, days, minShare, atMinShare = false }: Objective) => ({
+const valuesOf = ({ target, days, minShare, atMinShare = false }: SlaObjective) => ({
   target: String(target),
   days: String(days),
   minShare: String(minShare),
@@ -34,7 +35,7 @@ const rules = ({ target, days, minShare }: ReturnType<typeof valuesOf>) => ({
   minShare: numberFrom(withoutPercentSign(minShare), 0, 100),
 });
 
-function ObjectiveForm({ objective, onClose }: { objective: Objective; onClose: () => void }) {
+function ObjectiveForm({ objective, onClose }: { objective: SlaObjective; onClose: () => void }) {
   const t = useT();
   const ref = useServiceRef();
   const outcome = { done: t.common.saved, stale: [slaKey, ['services']], then: onClose };
@@ -80,7 +81,7 @@ function Figures({ report }: { report: Report }) {
   const t = useT();
   const { objective, outages, downSeconds, health } = report;
   const delay = (ms: number) => (ms < 2000 ? `${number(ms, ms < 10 ? 1 : 0)} ms` : duration(Math.round(ms / 1000)));
-  const timing = (title: string, what: string, of?: Timing) => (
+  const timing = (title: string, what: string, of?: SlaTiming) => (
     <Tile title={title} note={of ? `${what} ${t.sla.longest(delay(of.maxMillis), number(of.count))}` : what}>
       {of ? delay(of.meanMillis) : '–'}
     </Tile>

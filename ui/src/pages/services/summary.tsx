@@ -2,7 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import type { ReactNode } from 'react';
 import { dnsKeys, getNames } from '../../api/dns';
-import type { ServiceDetail } from '../../api/types';
+import type { RegistryServiceDetailV3 } from '../../api/generated';
 import { usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { number } from '../../lib/time';
@@ -85,7 +85,7 @@ function Configs() {
   );
 }
 
-function Settings({ service, empty }: { service: ServiceDetail | undefined; empty: boolean }) {
+function Settings({ service, empty }: { service: RegistryServiceDetailV3 | undefined; empty: boolean }) {
   const t = useT();
   const { ns, group, name } = usePath();
   const dns = useQuery({ queryKey: dnsKeys.names(ns, group, name), queryFn: () => getNames(ns, group, name) }).data;
@@ -109,7 +109,7 @@ function Settings({ service, empty }: { service: ServiceDetail | undefined; empt
 }
 
 /** The summary tab of the current service. */
-export function SummaryTab({ service, empty, why }: { service: ServiceDetail | undefined; empty: boolean; why: string | false }) {
+export function SummaryTab({ service, empty, why }: { service: RegistryServiceDetailV3 | undefined; empty: boolean; why: string | false }) {
   const t = useT();
   const { ns, group, name } = usePath();
   return (

@@ -65,7 +65,11 @@ export function ServerSettingsPage() {
           const sections = [
             ...data.sections.map(({ title, items }) => ({
               title: data.words.title(title),
-              items: (items ?? []).map((item) => ({ ...item, value: String(item.value ?? ''), doc: data.words.doc(item.key, item.doc).replaceAll('`', '') })),
+              items: (items ?? []).map((item) => ({
+                ...item,
+                value: String(item.value ?? ''),
+                doc: data.words.doc(item.key, item.doc ?? '').replaceAll('`', ''),
+              })),
             })),
             {
               title: t.server.derived,
@@ -112,7 +116,7 @@ export function ServerSettingsPage() {
                           <span className="block min-w-12 font-mono text-xs wrap-anywhere">{item.value || <span className="text-fg-3">–</span>}</span>
                         ),
                       },
-                      { key: 'source', title: t.server.source, width: '9rem', cell: (item) => <Source text={item.source} /> },
+                      { key: 'source', title: t.server.source, width: '9rem', cell: (item) => <Source text={item.source ?? ''} /> },
                     ]}
                   />
                 </Card>

@@ -1,6 +1,6 @@
 import { Maximize, Minus, Plus } from 'lucide-react';
 import { useEffect, useMemo, useRef, useState, type PointerEvent } from 'react';
-import type { Topology, TopologyEdge, TopologyNode } from '../../api/topology';
+import type { GovernanceTopologyEdge, GovernanceTopologyNode, GovernanceTopologyView } from '../../api/generated';
 import { useT } from '../../i18n';
 import { below, curve, layOut, ring, type Layout } from '../../lib/layers';
 import { shortenNames } from '../../lib/shorten';
@@ -24,7 +24,7 @@ const tints = { ok: 'fill-ok', warn: 'fill-warn', bad: 'fill-bad', unknown: 'fil
 const ends = { plain: 'fill-line-strong', on: 'fill-accent', down: 'fill-bad' };
 
 // Draws the console's standard status shape. The shape conveys the state, and color only reinforces it.
-function Shape({ node }: { node: TopologyNode }) {
+function Shape({ node }: { node: GovernanceTopologyNode }) {
   const level = levelOf(node);
   const tint = tints[level];
   if (level === 'warn') return <path d="M17 16 l6 11 h-12 z" className={tint} />;
@@ -59,7 +59,7 @@ function Box({
   onClick,
   onHover,
 }: {
-  node: TopologyNode;
+  node: GovernanceTopologyNode;
   lines: [Label, Label];
   x: number;
   y: number;
@@ -98,7 +98,7 @@ function Box({
 }
 
 // A no-entry sign halfway along an edge, hollow while the intentions only observe.
-function Barrier({ edge, line }: { edge: TopologyEdge; line: Layout['lines'][number] }) {
+function Barrier({ edge, line }: { edge: GovernanceTopologyEdge; line: Layout['lines'][number] }) {
   const t = useT();
   const [a, b] = [line[Math.floor((line.length - 1) / 2)], line[Math.ceil((line.length - 1) / 2)]];
   if (!a || !b || !edge.denied) return null;
@@ -112,7 +112,7 @@ function Barrier({ edge, line }: { edge: TopologyEdge; line: Layout['lines'][num
   );
 }
 
-function layOutLinked(ids: string[], edges: TopologyEdge[]): Layout {
+function layOutLinked(ids: string[], edges: GovernanceTopologyEdge[]): Layout {
   const layout = layOut(ids, edges, size);
   const dense = edges.length >= 2 * ids.length && layout.width > screenColumns * (size.width + size.across);
   return dense && ids.length <= maxRing ? ring(ids, edges, size, screenColumns * (size.width + size.down) - size.down) : layout;
@@ -129,7 +129,7 @@ function centerOn(point: number, extent: number, room: number): number {
   return spare >= 0 ? spare / 2 : Math.max(spare - margin, Math.min(margin, room / 2 - point * openingScale));
 }
 
-function layoutOf(data: Topology): Layout {
+function layoutOf(data: GovernanceTopologyView): Layout {
   const linked = new Set(data.edges.flatMap((edge) => [edge.from, edge.to]));
   const ids = data.nodes.map((node) => node.id);
   const layout = linked.size
@@ -228,9 +228,9 @@ export function Graph({
   fits,
   onFocus,
 }: {
-  data: Topology;
+  data: GovernanceTopologyView;
   focus: string | undefined;
-  fits: (node: TopologyNode) => boolean;
+  fits: (node: GovernanceTopologyNode) => boolean;
   onFocus: (id: string) => void;
 }) {
   const t = useT();

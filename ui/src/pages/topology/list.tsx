@@ -1,5 +1,5 @@
 import { Crosshair } from 'lucide-react';
-import type { Topology, TopologyEdge, TopologyNode } from '../../api/topology';
+import type { GovernanceTopologyEdge, GovernanceTopologyNode, GovernanceTopologyView } from '../../api/generated';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
 import { number } from '../../lib/time';
@@ -12,7 +12,19 @@ import { facts, levelOf, nameOf } from './words';
 
 const shown = 12; // neighbors listed per node; the rest are only counted
 
-function Ends({ t, label, edges, end, names }: { t: Dictionary; label: string; edges: TopologyEdge[]; end: 'from' | 'to'; names: Map<string, string> }) {
+function Ends({
+  t,
+  label,
+  edges,
+  end,
+  names,
+}: {
+  t: Dictionary;
+  label: string;
+  edges: GovernanceTopologyEdge[];
+  end: 'from' | 'to';
+  names: Map<string, string>;
+}) {
   if (!edges.length) return <span className="text-fg-3">–</span>;
   return (
     <ul aria-label={label} className="py-0.5">
@@ -29,7 +41,17 @@ function Ends({ t, label, edges, end, names }: { t: Dictionary; label: string; e
 }
 
 /** Presents the dependency graph as a list. */
-export function NodeList({ ns, data, fits, onFocus }: { ns: string; data: Topology; fits: (node: TopologyNode) => boolean; onFocus: (id: string) => void }) {
+export function NodeList({
+  ns,
+  data,
+  fits,
+  onFocus,
+}: {
+  ns: string;
+  data: GovernanceTopologyView;
+  fits: (node: GovernanceTopologyNode) => boolean;
+  onFocus: (id: string) => void;
+}) {
   const t = useT();
   const names = new Map(data.nodes.map((node) => [node.id, nameOf(t, node, data.nodes)]));
   return (

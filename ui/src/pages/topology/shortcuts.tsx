@@ -1,7 +1,7 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Crosshair } from 'lucide-react';
+import type { GovernanceTopologyView } from '../../api/generated';
 import { namingKeys, queryServices } from '../../api/naming';
-import type { Topology } from '../../api/topology';
 import { useAddress, usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { shortenNames } from '../../lib/shorten';
@@ -13,7 +13,7 @@ const maxLabel = 32; // characters
 export const crowded = 40; // above this node count, labels are unreadable in the full graph
 
 /** Returns the services with the most callers, in descending order. */
-export function busiest(data: Topology) {
+export function busiest(data: GovernanceTopologyView) {
   const callers = new Map<string, number>();
   for (const edge of data.edges) callers.set(edge.to, (callers.get(edge.to) ?? 0) + 1);
   return data.nodes
@@ -23,7 +23,7 @@ export function busiest(data: Topology) {
 }
 
 /** Entry points into a large graph: the services that match the search, drawn or not, or else the most used services. */
-export function Shortcuts({ data, onFocus }: { data: Topology; onFocus: (id: string) => void }) {
+export function Shortcuts({ data, onFocus }: { data: GovernanceTopologyView; onFocus: (id: string) => void }) {
   const t = useT();
   const [{ q = '', focus, groupBy }] = useAddress();
   const asked = { namespaceId: usePath().ns, q, pageNo: 1, pageSize: offered };

@@ -1,7 +1,8 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Download, Waypoints, X } from 'lucide-react';
-import { getTopology, topologyKeys, type Topology, type TopologyNode } from '../../api/topology';
+import type { GovernanceTopologyNode, GovernanceTopologyView } from '../../api/generated';
+import { getTopology, topologyKeys } from '../../api/topology';
 import { useAddress, usePath, useTyped } from '../../app/query';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
@@ -24,7 +25,7 @@ import { facts, levelOf, nameOf } from './words';
 const refetch = 10_000; // no event announces that a client has unsubscribed
 
 // Exports the graph in Graphviz DOT format.
-function dot(t: Dictionary, data: Topology): string {
+function dot(t: Dictionary, data: GovernanceTopologyView): string {
   const quote = (text: string) => JSON.stringify(text);
   return [
     'digraph services {',
@@ -41,7 +42,7 @@ function dot(t: Dictionary, data: Topology): string {
   ].join('\n');
 }
 
-function Focus({ ns, node, impact, onClear }: { ns: string; node: TopologyNode; impact: Topology['impact']; onClear: () => void }) {
+function Focus({ ns, node, impact, onClear }: { ns: string; node: GovernanceTopologyNode; impact: GovernanceTopologyView['impact']; onClear: () => void }) {
   const t = useT();
   return (
     <Card>
@@ -66,12 +67,12 @@ function Focus({ ns, node, impact, onClear }: { ns: string; node: TopologyNode; 
   );
 }
 
-function Body({ data }: { data: Topology }) {
+function Body({ data }: { data: GovernanceTopologyView }) {
   const t = useT();
   const { ns } = usePath();
   const [search, change] = useAddress();
   const q = (search.q ?? '').toLowerCase();
-  const fits = (node: TopologyNode) => !q || nameOf(t, node).toLowerCase().includes(q) || node.groupName.toLowerCase().includes(q);
+  const fits = (node: GovernanceTopologyNode) => !q || nameOf(t, node).toLowerCase().includes(q) || node.groupName.toLowerCase().includes(q);
   const focusOn = (focus: string) => change({ focus, q: undefined }, true);
   const focused = data.nodes.find((node) => node.id === search.focus);
   const blank = !data.nodes.length && (
