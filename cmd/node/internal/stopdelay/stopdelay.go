@@ -21,8 +21,6 @@ const (
 	// skipTime is how long nginx skips a server that has returned: fail_timeout, which it rounds to whole
 	// seconds, and the time for one successful request.
 	skipTime = 11500 * time.Millisecond
-	// repeatedSkipTime applies if that first request is a long poll. nginx then skips the server once more.
-	repeatedSkipTime = 2 * skipTime
 
 	rpcStatus     = "node.stop-status"
 	statusTimeout = 500 * time.Millisecond
@@ -111,11 +109,12 @@ func (d *Delay) Wait(ctx context.Context) (cause string) {
 }
 
 // decide returns the verdict for a node that has been ready for readyFor. The delay is needed if a peer has
-// been listening for less than skipTime or is too slow to say, unless another peer rules the delay out.
-// Members that are down are not among the peers.
+// just restarted or is too slow to say, unless another peer rules the delay out. Members that are down are not
+// among the peers.
 //
-// A peer rules it out if it has been listening for repeatedSkipTime, or for at least readyFor. In the second
-// case, the peer either has never been down, or started together with this node, which a proxy then skips too.
+// A peer rules it out if it has been listening for skipTime, because HandOver then completes its trial, or for at
+// least readyFor. In the second case, the peer either has never been down, or started together with this node,
+// which a proxy then skips too.
 func decide(readyFor time.Duration, peers []cluster.Answer[status]) verdict {
 	v := alone
 	for _, p := range peers {
@@ -123,12 +122,10 @@ func decide(readyFor time.Duration, peers []cluster.Answer[status]) verdict {
 		case isSlow(p.Err): // The peer may have just restarted.
 			v = needed
 		case p.Err != nil || p.Value.Stopping: // A proxy cannot rely on this peer, so it does not count.
-		case p.Value.Listening >= min(readyFor, repeatedSkipTime):
+		case p.Value.Listening >= min(readyFor, skipTime):
 			return peerInUse
-		case p.Value.Listening < skipTime:
+		default:
 			v = needed
-		case v == alone: // The peer is past skipTime, but may be skipped again, so it does not override needed.
-			v = peerInUse
 		}
 	}
 	return v
