@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"regexp"
 	"strconv"
@@ -167,21 +168,20 @@ func JSONTree(ctx context.Context, name, text string) (*yaml.Node, error) {
 		return nil, err
 	}
 	t := jsonTree{text: string(b), line: 1}
-	t.tokens = json.NewDecoder(contextReader(ctx, t.text))
-	t.tokens.UseNumber()
+	t.tokens = jsontext.NewDecoder(contextReader(ctx, t.text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	return t.next()
 }
 
 // jsonTree builds a yaml.Node tree from strict JSON. The YAML parser cannot be used, because it
 // rejects some JSON, such as long keys.
 type jsonTree struct {
-	tokens       *json.Decoder
+	tokens       *jsontext.Decoder
 	text         string
 	offset, line int
 }
 
 func (t *jsonTree) next() (*yaml.Node, error) {
-	token, err := t.tokens.Token()
+	token, err := t.tokens.ReadToken()
 	if err != nil {
 		return nil, err
 	}
@@ -189,28 +189,24 @@ func (t *jsonTree) next() (*yaml.Node, error) {
 	t.line += textutil.LineAt(t.text[t.offset:], end-t.offset) - 1
 	t.offset = end
 	n := &yaml.Node{Kind: yaml.ScalarNode, Line: t.line}
-	switch v := token.(type) {
-	case nil:
-		n.Value = "null"
-	case bool:
-		n.Value = strconv.FormatBool(v)
-	case json.Number:
-		n.Value = v.String()
-	case string:
-		n.Value, n.Style = v, yaml.DoubleQuotedStyle
-	case json.Delim:
+	switch kind := token.Kind(); kind {
+	case '"':
+		n.Value, n.Style = token.String(), yaml.DoubleQuotedStyle
+	case '[', '{':
 		n.Kind = yaml.SequenceNode
-		if v == '{' {
+		if kind == '{' {
 			n.Kind = yaml.MappingNode
 		}
-		for t.tokens.More() {
+		for t.tokens.PeekKind() != ']' && t.tokens.PeekKind() != '}' {
 			child, childErr := t.next()
 			if childErr != nil {
 				return nil, childErr
 			}
 			n.Content = append(n.Content, child)
 		}
-		_, err = t.tokens.Token()
+		_, err = t.tokens.ReadToken()
+	default: // a number or a literal, as it is spelled
+		n.Value = token.String()
 	}
 	n.Tag = n.ShortTag()
 	return n, err
