@@ -21,7 +21,8 @@ const (
 // missing permission. Either may be empty.
 func denialOf(resp *http.Response, msg string) (d Denial, missing string) {
 	missing = unescapeHeader(resp.Header.Get("Pharos-Denied"))
-	if d = Denial(resp.Header.Get("Pharos-Denial-Key")); d != "" {
+	d = Denial(resp.Header.Get("Pharos-Denial-Key"))
+	if d != "" {
 		return d, missing
 	}
 	// For 0.9.0: its servers send no key, so the rest of this function matches the texts of that release.
