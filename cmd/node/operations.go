@@ -59,7 +59,10 @@ func (n *Node) buildOperations() {
 	n.buildDiagnosis()
 	n.buildConsole()
 	n.env.loops = append(n.env.loops, n.operations.monitor.Run)
-	publishLiveEvents(n.operations.monitor, n.store, n.cluster.members, n.config.service, n.naming.service)
+	n.operations.monitor.Follow(live.Sources{
+		MainDB: n.store.mainDB, EmbeddedDB: n.store.embeddedDB, Records: &n.store.records,
+		Config: n.config.service, Naming: n.naming.service, Members: n.cluster.members,
+	})
 }
 
 // buildStatus builds the services that report on nodes and clients.

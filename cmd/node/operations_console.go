@@ -3,10 +3,6 @@ package node
 import (
 	"path/filepath"
 
-	"github.com/pharos-registry/pharos/consistency/cluster"
-	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service/base/records"
-	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/console/bulk"
 	"github.com/pharos-registry/pharos/service/console/changes"
 	"github.com/pharos-registry/pharos/service/console/live"
@@ -34,82 +30,6 @@ func (n *Node) buildConsole() {
 	n.operations.monitor = live.New(o)
 }
 
-// publishLiveEvents registers the observers that notify open consoles of changes. members is nil on
-// a standalone server.
-func publishLiveEvents(console *live.Monitor, store *dataStore, members *cluster.Membership, configs *config.Service, registry *naming.Service) {
-	events := console.Events
-	store.mainDB.Watch(func(e *persistence.Event) {
-		switch e.Kind {
-		case persistence.NamespacesChanged:
-			events.Changed(live.Topic{Kind: live.Namespaces})
-		case persistence.AccountsChanged:
-			events.Changed(live.Topic{Kind: live.Access})
-		case persistence.HistoryChanged:
-			events.Changed(live.Topic{Kind: live.Changes})
-		default:
-		}
-	})
-	store.embeddedDB.Observe(func(op persistence.Op, _ persistence.Result) {
-		if topics := topicsChangedBy(op); topics != nil {
-			events.Changed(topics...)
-		}
-	})
-	store.records.Observe(func(kind *records.Kind, k records.Key) {
-		if kind.Topic != "" {
-			events.Changed(live.Topic{Kind: kind.Topic})
-		}
-		if kind.Of == records.OfService {
-			events.Changed(serviceTopics(k.Namespace, k.Group, k.Name)...)
-		}
-	})
-	configs.Cache().OnChange(func(k config.Key) {
-		events.Changed(
-			live.Topic{Kind: live.Config, Namespace: k.Tenant, Group: k.Group, Name: k.DataID},
-			live.Topic{Kind: live.Configs, Namespace: k.Tenant}, live.Topic{Kind: live.Overview}, live.Topic{Kind: live.Changes},
-		)
-	})
-	registry.Observe(func(_ string, keys []naming.Key) {
-		for _, k := range keys {
-			events.Changed(
-				live.Topic{Kind: live.Service, Namespace: k.Namespace, Group: k.Group, Name: k.Service},
-				live.Topic{Kind: live.Services, Namespace: k.Namespace}, live.Topic{Kind: live.Overview},
-			)
-		}
-	})
-	registry.OnSubscribe(func(s naming.Subscriber) {
-		events.Changed(live.Topic{Kind: live.Services, Namespace: s.Key.Namespace})
-	})
-	registry.OnHappening(func(k naming.Key) {
-		events.Changed(live.Topic{Kind: live.Service, Namespace: k.Namespace, Group: k.Group, Name: k.Service})
-	})
-	if members != nil {
-		members.OnChange(func(_, _ *cluster.View) {
-			events.Changed(live.Topic{Kind: live.Nodes}, live.Topic{Kind: live.Overview})
-		})
-	}
-}
-
-// topicsChangedBy returns the console topics that op affects by changing a service or cluster
-// definition. The registry's observers report only instance changes.
-func topicsChangedBy(op persistence.Op) []live.Topic {
-	var k persistence.ServiceKey
-	switch o := op.(type) {
-	case persistence.PutService:
-		k = o.ServiceKey
-	case persistence.RemoveService:
-		k = o.ServiceKey
-	case persistence.PutCluster:
-		k = o.ServiceKey
-	default:
-		return nil
-	}
-	return serviceTopics(k.Namespace, k.Group, k.Name)
-}
-
-func serviceTopics(namespace, group, name string) []live.Topic {
-	return []live.Topic{{Kind: live.Service, Namespace: namespace, Group: group, Name: name}, {Kind: live.Services, Namespace: namespace}}
-}
-
 // changeHistoryFile stores the change history in the data directory.
 const changeHistoryFile = "timeline.bin"
 
@@ -123,12 +43,7 @@ func (n *Node) buildChangeHistory() {
 		Config: n.config.service, Naming: n.naming.service, Zones: n.dns.routeDeps.Zones, Namespaces: n.operations.namespaces,
 		Auth: n.auth.service, Intentions: n.governance.intentions, Rollouts: n.governance.rollouts, SLA: n.governance.sla,
 		Listeners: n.governance.listeners, Guards: n.governance.configGuards,
-		Changed: func(e *changes.Event) {
-			n.operations.monitor.Events.Changed(live.Topic{Kind: live.Changes})
-			if x := e.Subject; x.Kind == "instance" { // refresh the service's activity list
-				n.operations.monitor.Events.Changed(serviceTopics(x.Namespace, x.Group, x.Name)...)
-			}
-		},
+		Changed: func(e *changes.Event) { n.operations.monitor.HistoryChanged(e.Subject) },
 	})
 	n.store.history = n.operations.history
 	guardDeletedNames(deletedNameDeps{
