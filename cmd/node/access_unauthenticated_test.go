@@ -151,7 +151,7 @@ func TestAdminAndConsoleAuthSwitches(t *testing.T) {
 			t.Errorf("%+v: the admin API on the console's port: %+v", c, got)
 		}
 		var found, want doctor.Findings
-		g.auth.checkOpenAccess(&found)
+		g.env.checkedSettings().Access.CheckOpenAPIs(g.auth.service, &found)
 		for _, check := range c.findings {
 			want.Add(check, "")
 		}

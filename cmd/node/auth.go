@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -18,8 +17,6 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/base/egress"
-	"github.com/pharos-registry/pharos/service/monitoring/alarm"
-	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
 // authPart holds authentication, authorization and the audit log.
@@ -170,28 +167,6 @@ func guardMode(m settings.AuthMode) middleware.Mode {
 		return middleware.Local
 	default:
 		return middleware.Enforce
-	}
-}
-
-func (p *authPart) hasAccessCondition(condition string) bool {
-	return slices.Contains(alarm.AccessConditions(p.service, !p.env.settings.Auth.IsOpen()), condition)
-}
-
-// checkOpenAccess adds a finding for each API that accepts unauthenticated callers.
-func (p *authPart) checkOpenAccess(found *doctor.Findings) {
-	a := p.env.settings.Auth
-	if p.hasAccessCondition(alarm.AuthOpen) {
-		found.Add(alarm.AuthOpen, "")
-	}
-	if a.Client() == settings.AuthOff && a.Management() == settings.AuthOff {
-		found.Add("management_open", "")
-		return
-	}
-	if a.AdminAPI() == settings.AuthOff {
-		found.Add("admin_api_open", "")
-	}
-	if a.ConsoleAPI() == settings.AuthOff {
-		found.Add("console_open", "")
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/internal/peerkeys"
 	"github.com/pharos-registry/pharos/consistency/peer"
-	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
 // openCredentials returns the credentials for the peer transport of the node at addr. If the nodes
@@ -34,18 +33,4 @@ func (p *clusterPart) openCredentials(ctx context.Context, addr string) (_ peer.
 		})
 	}
 	return a.WithNodeKey(p.keys)
-}
-
-// checkPeerAuth tells the doctor how the nodes authenticate each other, if they share no secret.
-func (p *clusterPart) checkPeerAuth(self string, found *doctor.Findings) {
-	switch p.env.inputs.peerAuth.Method {
-	case peering.Alone:
-		found.Add("cluster_closed", "")
-	case peering.ByDatabase:
-		found.Add("cluster_trusts_database", "")
-		if err := p.keys.Err(); err != nil {
-			found.Add("node_key_unpublished", self, "error", err.Error())
-		}
-	default:
-	}
 }

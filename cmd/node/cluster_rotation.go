@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/node/internal/keyhistory"
 	"github.com/pharos-registry/pharos/cmd/node/internal/rotation"
 	"github.com/pharos-registry/pharos/consistency/peer"
-	"github.com/pharos-registry/pharos/service/monitoring/doctor"
+	"github.com/pharos-registry/pharos/service/monitoring/selfcheck"
 )
 
 const (
@@ -21,8 +20,6 @@ const (
 	rpcSecretStatus = "auth.secret-status" //nolint:gosec // the name of a call
 
 	rotationInterval = time.Second // also limits one round of calls
-	// tokenRenewalTime is the time within which all SDKs log in again.
-	tokenRenewalTime = 5 * time.Minute
 )
 
 // secretStatus describes this node's secrets, without the members that it is connected to.
@@ -137,23 +134,13 @@ func (w *rotationWatcher) update(ctx context.Context) error {
 	return p.env.selectSigningKey(own.SignsOld(peers, caughtUp || len(members) > 0))
 }
 
-// check tells the doctor the next step of a rotation.
-func (w *rotationWatcher) check(self string, found *doctor.Findings) {
+// progress describes the rotation for the doctor.
+func (w *rotationWatcher) progress() selfcheck.Rotation {
 	e := w.cluster.env
-	names := strings.Join(e.settings.OldSecretNames(), ", ")
-	if names == "" {
-		return
+	names := e.settings.OldSecretNames()
+	if len(names) == 0 {
+		return selfcheck.Rotation{}
 	}
-	if lagging := *w.lagging.Load(); len(lagging) > 0 {
-		found.Add("rotation_incomplete", self, "nodes", strings.Join(lagging, ", "))
-		return
-	}
-	removable := w.started
-	if keys := e.inputs.keyHistory.State(); keys.SignsOld { // the next update switches the key
-		removable = time.Now().Add(tokenRenewalTime)
-	} else if !keys.Switched.IsZero() {
-		removable = keys.Switched.Add(tokenRenewalTime)
-	}
-	removable = removable.Truncate(time.Minute).Add(time.Minute) // the doctor merges the findings that name the same time
-	found.Add("old_secret_accepted", self, "keys", names, "time", removable.UTC().Format(time.RFC3339))
+	keys := e.inputs.keyHistory.State()
+	return selfcheck.Rotation{OldKeys: names, Lagging: *w.lagging.Load(), Started: w.started, SignsOld: keys.SignsOld, Switched: keys.Switched}
 }

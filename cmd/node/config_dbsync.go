@@ -1,16 +1,8 @@
 package node
 
 import (
-	"cmp"
-	"slices"
-	"strconv"
-	"strings"
-	"time"
-
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/dbsync"
-	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
 // watchSharedDatabase registers the loop that picks up changes made to an external database by
@@ -40,33 +32,4 @@ func (p *configPart) watchSharedDatabase(users *auth.Service) {
 
 func (n *Node) missingDataResolver() *dbsync.Resolver {
 	return &dbsync.Resolver{Follower: n.config.follower, Listeners: n.governance.listeners, Writable: func() error { return n.cluster.check(noConfigWrites) }}
-}
-
-// checkLostData reports the configs and changes that the external database no longer has.
-func (lc *localChecker) checkLostData(found *doctor.Findings) {
-	if lc.cluster.starting.Load() != nil && !lc.cluster.startedLeaderless.Load() {
-		return // the peers may yet explain what this node missed
-	}
-	m := lc.storage.mainDB.Missing()
-	if !m.Until.IsZero() && !m.Restoring {
-		found.Add("configs_vanished", lc.self, "count", strconv.Itoa(len(m.Configs)), "configs", summarizeConfigs(m.Configs),
-			"tables", strings.Join(m.Tables, " "), "until", m.Until.Format(time.RFC3339))
-	}
-	if len(m.Lost) > 0 {
-		found.Add("changes_lost", lc.self, "count", strconv.Itoa(len(m.Lost)), "configs", summarizeConfigs(m.Lost))
-	}
-}
-
-// summarizeConfigs names the first few configs in alphabetical order.
-func summarizeConfigs(keys []config.Key) string {
-	const limit = 5
-	names := make([]string, len(keys))
-	for i, k := range keys {
-		names[i] = cmp.Or(k.Tenant, "public") + "/" + k.Group + "/" + k.DataID
-	}
-	slices.Sort(names)
-	if len(names) > limit {
-		names[limit] = "…"
-	}
-	return cmp.Or(strings.Join(names[:min(len(names), limit+1)], ", "), "-")
 }

@@ -12,8 +12,7 @@ const (
 	// probeFile is rewritten to test the disk of the data directory. It is never read.
 	probeFile = "disk.probe"
 
-	statTimeout      = 500 * time.Millisecond // limits the wait for the free space
-	fileCheckTimeout = 2 * time.Second        // limits the doctor's checks of local files
+	statTimeout = 500 * time.Millisecond // limits the wait for the free space
 )
 
 // watchDisk registers the loop that detects a stalled disk.

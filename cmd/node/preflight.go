@@ -15,7 +15,9 @@ import (
 	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/recoverycopy"
 	"github.com/pharos-registry/pharos/service/monitoring/doctor"
+	"github.com/pharos-registry/pharos/service/monitoring/selfcheck"
 )
 
 // planTimeout limits the queries that describe what the server would do.
@@ -56,7 +58,7 @@ func Rehearse(ctx context.Context, l *settings.Loaded, o RehearsalOptions) Rehea
 		p.findings.Add("settings_ignored", "", "keys", strings.Join(suspect, ", "))
 	}
 	if checkNacosSettings(l) == nil {
-		addNacosSettingFindings(l, "", &p.findings)
+		new(e.nacosSettings()).Check("", &p.findings)
 	}
 	ctx, cancel := context.WithTimeout(ctx, planTimeout)
 	defer cancel()
@@ -65,10 +67,10 @@ func Rehearse(ctx context.Context, l *settings.Loaded, o RehearsalOptions) Rehea
 		first := len(p.findings)
 		if x := p.startup.external; x != nil {
 			if err := x.RehearseCopyTables(ctx); errors.Is(err, persistence.ErrUnsupported) {
-				p.findings.Add("copy_failing", "", "error", describeCopyError(err))
+				p.findings.Add("copy_failing", "", "error", recoverycopy.DescribeError(err))
 			}
 		}
-		checkInheritedData(ctx, db, p.startup.external, &l.Settings, "", &p.findings)
+		selfcheck.CheckInheritedData(ctx, db, p.startup.external, l.Settings.Storage.Zone, "", &p.findings)
 		for i := range p.findings[first:] {
 			p.findings[first+i].Severity = doctor.Note // these findings do not change the exit status
 		}
@@ -111,7 +113,7 @@ func (p *preflight) inspectUnmigratedData(ctx context.Context) {
 		return
 	}
 	if moved, _ := persistence.WasMoved(ctx, embeddedDB, mainDB); !moved { // after an error, report the data
-		addUnmigratedFinding(&p.findings, "", contents)
+		selfcheck.CheckUnmigrated(&p.findings, "", contents)
 	}
 }
 

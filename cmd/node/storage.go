@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"strconv"
 	"sync/atomic"
 
 	"github.com/pharos-registry/pharos/cmd/internal/databases"
@@ -13,7 +12,6 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/atomicfile"
 	"github.com/pharos-registry/pharos/persistence/tracker"
-	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
 // storagePart holds the open databases. Services write to them through a dataStore.
@@ -86,33 +84,8 @@ func (p *storagePart) reencrypt(ctx context.Context) error {
 	return nil
 }
 
-// countUnmigrated counts the rows in the embedded database that are unused because an external
-// database is configured. The counts are zero if any node has migrated those rows.
-func (p *storagePart) countUnmigrated(ctx context.Context) (none persistence.Contents, err error) {
-	unmigrated, err := p.embeddedDB.Contents(ctx)
-	if err != nil || unmigrated.Empty() {
-		return none, err
-	}
-	// MovedTo records its result in the embedded database, so MovedAt works even while the external
-	// database is unreachable.
-	if _, err := persistence.MovedTo(ctx, p.embeddedDB, p.mainDB); err != nil {
-		p.env.log.Debug("failed to check whether embedded data was migrated to the external database", "error", err)
-	}
-	if moved, err := p.embeddedDB.MovedAt(ctx); err != nil || !moved.IsZero() {
-		return none, err
-	}
-	return unmigrated, nil
-}
-
-// addUnmigratedFinding reports the result of countUnmigrated.
-func addUnmigratedFinding(found *doctor.Findings, self string, unmigrated persistence.Contents) {
-	if !unmigrated.Empty() {
-		found.Add("rows_left_behind", self, "configs", strconv.FormatInt(unmigrated.Configs, 10), "users", strconv.FormatInt(unmigrated.Users, 10))
-	}
-}
-
 func (p *storagePart) warnOfUnmigratedData(ctx context.Context) error {
-	unmigrated, err := p.countUnmigrated(ctx)
+	unmigrated, err := p.checkedDatabases().CountUnmigrated(ctx)
 	if err != nil || unmigrated.Empty() {
 		return err
 	}

@@ -8,11 +8,9 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
-	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/node/internal/nacosdata"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
@@ -76,7 +74,7 @@ func (e *env) resolveNacosVersion(db *persistence.External) {
 // warnOfNacosDifferences logs each difference from the Nacos server that this server replaces.
 func (p *storagePart) warnOfNacosDifferences(ctx context.Context) {
 	var found doctor.Findings
-	p.checkNacosDifferences(ctx, "", &found)
+	p.checkedDatabases().CheckNacosDifferences(ctx, new(p.env.nacosSettings()), "", &found)
 	for _, f := range found.Sorted(nil) {
 		p.env.log.Log(ctx, warnIf(!f.Optional), "found a compatibility issue in the settings or the database", "check", f.Check, "finding", f.Text, "fix", f.Cure)
 	}
@@ -85,79 +83,4 @@ func (p *storagePart) warnOfNacosDifferences(ctx context.Context) {
 // hasNacosNamingFiles reports whether dir has the service discovery stores of Nacos, even if they are unused.
 func hasNacosNamingFiles(dir string) bool {
 	return datadir.Exists(filepath.Join(dir, "protocol", "raft")) || datadir.Exists(filepath.Join(dir, "naming", "data"))
-}
-
-// checkNacosDifferences adds a finding for each difference from the Nacos server that this server
-// replaces or shares a database with.
-func (p *storagePart) checkNacosDifferences(ctx context.Context, self string, found *doctor.Findings) {
-	if p.env.loaded != nil {
-		addNacosSettingFindings(p.env.loaded, self, found)
-	}
-	ctx, cancel := context.WithTimeout(ctx, peering.LookupTimeout)
-	defer cancel()
-	checkInheritedData(ctx, p.mainDB, p.external, &p.env.settings, self, found)
-}
-
-// checkInheritedData adds a finding for each kind of data in db that Pharos does not serve, or may
-// read differently than Nacos does. external is nil unless db is external.
-func checkInheritedData(ctx context.Context, db *persistence.DB, external *persistence.External, set *settings.Settings, self string, found *doctor.Findings) {
-	defer checkAIData(ctx, db, found) // last, so that it cannot use up the timeout
-	if external == nil {
-		return
-	}
-	d, err := external.Doubts(ctx)
-	if err != nil {
-		return // the database_down check reports this error
-	}
-	if db.HistoryByTime() {
-		found.Add("history_ids_unordered", "")
-	}
-	if statements, _ := external.MissingHistoryIndexes(ctx); statements != "" { // database_down reports an error
-		found.Add("history_unindexed", "", "statements", statements)
-	}
-	if d.NoIdleTimeout {
-		found.Add("no_transaction_timeout", self)
-	}
-	if d.NoSchemaLock {
-		found.Add("no_schema_lock", "")
-	}
-	if d.NoReadOnly {
-		found.Add("no_read_only_transactions", "")
-	}
-	if d.Mistaken {
-		found.Add("layout_mistaken", "")
-	}
-	if d.Hidden != "" {
-		found.Add("rows_hidden", "", "tenant", d.Tenant, "configs", d.Hidden)
-	}
-	if d.Unserved != "" {
-		found.Add("rows_unserved", "", "ids", d.Unserved)
-	}
-	if d.CaseInsensitive != "" {
-		found.Add("names_ignore_case", "", "tables", d.CaseInsensitive)
-	}
-	if d.Zone != "" {
-		found.Add("zone_kept", self, "zone", d.Zone, "former", set.Storage.Zone)
-	}
-	if d.Ahead > 0 {
-		found.Add("history_ahead", self, "offset", d.Ahead.String())
-	}
-}
-
-func addNacosSettingFindings(l *settings.Loaded, self string, found *doctor.Findings) {
-	addSigns(found, "former_nacos", self, l.Former)
-	addSigns(found, "former_nacos", self, l.Skipped)
-	addSigns(found, "settings_ambiguous", self, l.Warnings)
-	if names := l.Settings.Auth.PublicSecrets; names != "" {
-		found.Add(alarm.PublicSecret, self, "keys", names)
-	}
-	for check, key := range l.Plugins {
-		found.Add(check, self, "key", key)
-	}
-}
-
-func addSigns(found *doctor.Findings, check, self string, signs []settings.Sign) {
-	for _, s := range signs {
-		found.Add(check, self, "sign", s.What, "cure", s.Cure)
-	}
 }

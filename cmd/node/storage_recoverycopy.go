@@ -14,7 +14,6 @@ import (
 	"github.com/pharos-registry/pharos/persistence/recoverycopy"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/audit"
-	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
 const (
@@ -192,7 +191,7 @@ func (c *recoveryCopier) copyChanges(ctx context.Context) {
 		c.lastErr.Store(nil)
 	case c.lastErr.Swap(&err) == nil:
 		c.env.log.Warn("failed to copy embedded data to the external database; it cannot be recovered if the data directory is lost",
-			"at_risk", embeddedOnlyData, "why", describeCopyError(err), "hint", "run pharos doctor for a fix")
+			"at_risk", embeddedOnlyData, "why", recoverycopy.DescribeError(err), "hint", "run pharos doctor for a fix")
 	}
 }
 
@@ -246,24 +245,4 @@ func (c *recoveryCopier) replaceCopy(ctx context.Context) (kept string, _ error)
 func (c *recoveryCopier) createAside() (string, error) {
 	dir, err := os.MkdirTemp(c.env.settings.Data.Dir, time.Now().UTC().Format("former-copy-20060102T150405Z-"))
 	return filepath.Join(dir, datadir.Database), err
-}
-
-func describeCopyError(err error) string {
-	if errors.Is(err, persistence.ErrUnsupported) {
-		return "the database user lacks permission to create tables"
-	}
-	return err.Error()
-}
-
-func (c *recoveryCopier) addFindings(self string, found *doctor.Findings) {
-	if c.cluster.embeddedDB.Standing().CloneHeld() {
-		found.Add("clone_held", self)
-	}
-	switch err := c.lastErr.Load(); {
-	case err == nil:
-	case errors.Is(*err, recoverycopy.ErrForeign):
-		found.Add("copy_foreign", self)
-	default:
-		found.Add("copy_failing", self, "error", describeCopyError(*err))
-	}
 }

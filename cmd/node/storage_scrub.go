@@ -3,14 +3,12 @@ package node
 import (
 	"context"
 	"errors"
-	"path/filepath"
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/repair"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
 // The pause after a scrub is scrubPauseFactor times as long as the scrub, within these limits.
@@ -62,12 +60,4 @@ func (p *storagePart) scrub(ctx context.Context, raft *raftlog.Node) error {
 		return nil
 	}
 	return raft.Scrub(ctx)
-}
-
-func (p *storagePart) addDamageFindings(self string, found *doctor.Findings) {
-	if err := p.damage.Load(); err != nil {
-		found.Add("storage_damaged", self, "error", (*err).Error())
-	} else if reason := p.lastRepair.Load(); reason != nil && *reason != "" {
-		found.Add("storage_repaired", self, "error", *reason, "dir", filepath.Join(p.env.settings.Data.Dir, repair.Dir))
-	}
 }
