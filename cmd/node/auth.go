@@ -17,6 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/base/egress"
+	"github.com/pharos-registry/pharos/service/base/store"
 )
 
 // authPart holds authentication, authorization and the audit log.
@@ -45,15 +46,15 @@ func (p *authPart) open(ctx context.Context) error {
 	}
 	o := auth.Options{
 		Retention: p.env.retention,
-		Store:     p.store.mainDB, External: p.store.external, Write: p.store.writer(p.store.mainDB), Signer: signer, Log: p.env.log,
-		Second: p.env.inputs.ldap, OIDC: p.env.inputs.oidc, Current: p.userReadBarrier(), Records: p.store.recordStore(),
+		Store:     p.userStore(), External: p.store.external, Signer: signer, Log: p.env.log,
+		Second: p.env.inputs.ldap, OIDC: p.env.inputs.oidc, Records: p.store.recordStore(),
 		Peers: p.cluster.allNodes, Locked: p.auditLockout,
 	}
 	o.Incomplete = exchangeRetiredKeys(p.cluster)
 	p.rotation = watchRotation(p.cluster)
 	o.MaxTokenLifetime = a.MaxTokenLifetime
 	if members := p.cluster.members; members != nil {
-		o.OlderNodes = func() []string { return membersOlderThan(members.View(), credentialsVersion) }
+		o.OlderNodes = func() []string { return store.MembersOlderThan(members.View(), auth.CredentialsVersion) }
 	}
 	p.service, err = auth.New(ctx, o)
 	if err != nil {
@@ -174,24 +175,23 @@ func guardMode(m settings.AuthMode) middleware.Mode {
 // external database. It also limits that wait.
 const userRefreshInterval = 250 * time.Millisecond
 
-// userReadBarrier returns a function that brings the cached users up to date, or nil on a
-// standalone server with an embedded database. The auth service calls the function before it denies
-// a request, in case another node has just created the user.
-func (p *authPart) userReadBarrier() func(context.Context) error {
+// userStore returns the store of the users. The auth service calls its read barrier before it denies a
+// request, in case another node has just created the user.
+func (p *authPart) userStore() *store.Store {
 	if p.store.external == nil {
-		return p.store.readBarrier(p.store.mainDB)
+		return p.store.Main
 	}
 	var last atomic.Int64
 	start := time.Now().Add(-userRefreshInterval)
-	return func(ctx context.Context) error {
+	return p.store.Main.WithBarrier(func(ctx context.Context) error {
 		now, previous := int64(time.Since(start)), last.Load()
 		if now-previous >= int64(userRefreshInterval) && last.CompareAndSwap(previous, now) {
 			ctx, cancel := context.WithTimeout(ctx, userRefreshInterval)
 			defer cancel()
-			_ = p.cluster.awaitCurrent(ctx) // syncs tokens and groups; on failure, the SQL tables still apply
+			_ = p.store.Embedded.Current(ctx) // syncs tokens and groups; on failure, the SQL tables still apply
 		}
 		return nil
-	}
+	})
 }
 
 // watchAccounts reloads the users and permissions before a node serves a Raft snapshot.

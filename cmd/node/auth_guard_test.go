@@ -15,6 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/store"
 )
 
 // newTestGuard returns a guard in the given mode with one user, ann, whose password is "secret".
@@ -30,7 +31,7 @@ func newTestGuard(t *testing.T, mode middleware.Mode) *middleware.Guard {
 	if err != nil {
 		t.Fatal(err)
 	}
-	users, err := auth.New(t.Context(), auth.Options{Store: db, Write: db.Apply, Signer: signer, Log: log})
+	users, err := auth.New(t.Context(), auth.Options{Store: store.Plain(db), Signer: signer, Log: log})
 	if err != nil {
 		t.Fatal(err)
 	}

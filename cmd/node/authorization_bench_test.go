@@ -15,6 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/base/store"
 )
 
 // BenchmarkAuthorization measures the authorization overhead of hot-path requests that pass their
@@ -31,7 +32,7 @@ func BenchmarkAuthorization(b *testing.B) {
 	}
 	gin.SetMode(gin.ReleaseMode)
 	log := slog.New(slog.DiscardHandler)
-	a, err := auth.New(b.Context(), auth.Options{Store: db, Write: db.Apply, Signer: signer, Log: log, Records: records.Store{DB: db, Write: db.Apply, Log: log}})
+	a, err := auth.New(b.Context(), auth.Options{Store: store.Plain(db), Signer: signer, Log: log, Records: records.Store{Store: store.Plain(db), Log: log}})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/seal"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
 	st "github.com/pharos-registry/pharos/service/servicetest"
@@ -34,12 +35,12 @@ func TestRetriedChangeSetHasOneEvent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newShopNode(t)
 		var failed atomic.Bool
-		f.store.testHookWrite = func(ctx context.Context, op persistence.Op, write config.Writer) (persistence.Result, error) {
+		f.observeWrites(func(ctx context.Context, op persistence.Op, next store.Next) (persistence.Result, error) {
 			if put, ok := op.(persistence.PutDocument); ok && put.Kind == "change set" && put.Body == "" && !failed.Swap(true) {
 				return persistence.Result{}, persistence.ErrUnavailable // simulates the loss of the leader
 			}
-			return write(ctx, op)
-		}
+			return next.Write(ctx, op)
+		})
 		f.wantError("bob", applyRequest("new"), "the server will complete them")
 		f.run(f.config.journal.Run)
 		time.Sleep(time.Minute)

@@ -19,6 +19,8 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/base/store"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/governance/rules"
@@ -127,10 +129,25 @@ func (s *shopNode) submit(p *preparedChange) request {
 	return request{line: "POST /v3/admin/cs/draft/approve?draftId=" + d.ID}
 }
 
+// observeWrites passes all writes through fn, instead of through the function of an earlier call.
+func (s *shopNode) observeWrites(fn storetest.Observer) {
+	s.writeObserver = &fn
+	latestOnly := storetest.Observer(func(ctx context.Context, op persistence.Op, next store.Next) (persistence.Result, error) {
+		if s.writeObserver != &fn {
+			return next.Write(ctx, op)
+		}
+		return fn(ctx, op, next)
+	})
+	s.store.Embedded.Observe(latestOnly)
+	if s.store.Main != s.store.Embedded {
+		s.store.Main.Observe(latestOnly)
+	}
+}
+
 // interceptWrites routes every config publish and delete through fn, which calls write to perform
 // the operation.
 func (s *shopNode) interceptWrites(fn func(k config.Key, write func() error) error) {
-	s.store.testHookWrite = func(ctx context.Context, op persistence.Op, write config.Writer) (r persistence.Result, err error) {
+	s.observeWrites(func(ctx context.Context, op persistence.Op, next store.Next) (r persistence.Result, err error) {
 		var k config.Key
 		switch o := op.(type) {
 		case persistence.PublishConfig:
@@ -138,14 +155,14 @@ func (s *shopNode) interceptWrites(fn func(k config.Key, write func() error) err
 		case persistence.RemoveConfig:
 			k = o.ConfigKey
 		default:
-			return write(ctx, op)
+			return next.Write(ctx, op)
 		}
 		err = fn(k, func() (err error) {
-			r, err = write(ctx, op)
+			r, err = next.Write(ctx, op)
 			return err
 		})
 		return r, err
-	}
+	})
 }
 
 func (s *shopNode) pendingChangeSets() int {

@@ -22,7 +22,9 @@ import (
 	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/recoverycopy"
+	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/peers"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/console/live"
 	"github.com/pharos-registry/pharos/service/operations/admin"
 	"github.com/pharos-registry/pharos/service/operations/nodes"
@@ -45,6 +47,7 @@ const (
 // on a standalone server, which is always ready.
 type clusterPart struct {
 	env        *env
+	embedded   *store.Store          // writes through Raft once the cluster is open
 	embeddedDB *persistence.DB       // the Raft state machine
 	mainDB     *persistence.DB       // stores configs; replicated by Raft only if it is the embedded database
 	external   *persistence.External // mainDB if that is external, and otherwise nil
@@ -93,8 +96,8 @@ type clusterPart struct {
 
 // newCluster returns a clusterPart that is not open yet. Opening is a separate step because Raft
 // is seeded from the recovery copy, which in turn writes through Raft.
-func newCluster(e *env, s *storagePart) *clusterPart {
-	p := &clusterPart{env: e, embeddedDB: s.embeddedDB, mainDB: s.mainDB, external: s.external, dbExisted: s.dbExisted}
+func newCluster(e *env, s *storagePart, embedded *store.Store) *clusterPart {
+	p := &clusterPart{env: e, embedded: embedded, embeddedDB: s.embeddedDB, mainDB: s.mainDB, external: s.external, dbExisted: s.dbExisted}
 	p.states = []nodeState{p.drainedState()}
 	// These two functions are defaults. Distro and the consistency checker replace them when they are built.
 	p.hasInstances = func() bool { return p.starting.Load() == nil }
@@ -117,6 +120,7 @@ func (p *clusterPart) open(ctx context.Context, recoveryCopy *recoverycopy.Copy)
 			IsStarting: func() bool { return p.starting.Load() != nil }, IsOutsider: func() bool { return p.check(neverRelays) != nil },
 		})
 		p.env.closers = append(p.env.closers, p.writes.Close)
+		p.embedded.Replicate(store.Cluster{Log: p.raft, Members: p.members, Writes: p.writes.Log(), GatedKinds: auth.GatedKinds()})
 		p.relay = middleware.NewRelay(p.members, p.peer, relayReadiness{p}, p.backlog, p.env.log)
 		p.stopDelay = stopdelay.New(p.members, p.peer)
 	}

@@ -144,7 +144,7 @@ func (o *overlap) put(d *deployment, kind, key, body string) {
 	if body == "" {
 		op.Revision = 1
 	}
-	_, err := n.store.writer(n.store.embeddedDB)(o.t.Context(), op)
+	_, err := n.store.Embedded.Write(o.t.Context(), op)
 	st.Must(o.t, err)
 }
 

@@ -191,7 +191,7 @@ func (r *clusterRecovery) assignClusterID(ctx context.Context) {
 	if !r.cluster.raft.Leads() {
 		return
 	}
-	if err := persistence.NewLog(r.cluster.embeddedDB).EnsureClusterID(ctx, r.cluster.replicate); err != nil {
+	if err := r.cluster.embedded.EnsureClusterID(ctx); err != nil {
 		r.env.log.Debug("failed to assign the cluster ID; will retry", "error", err)
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/base/store"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
@@ -33,7 +34,7 @@ func testSuccession(t *testing.T) {
 	writeInBackground := func(o *overlap, _ *deployment) {
 		n := o.nodeOf(o.holder)
 		op := persistence.PutDocument{Rows: 100, Kind: "job", Key: "position", Body: "{}"}
-		_, err := n.store.writer(n.store.embeddedDB)(inBackground(o.t.Context()), op)
+		_, err := n.store.Embedded.Write(store.InBackground(o.t.Context()), op)
 		st.Must(o.t, err)
 	}
 	restartNext := func(o *overlap, next *deployment) {

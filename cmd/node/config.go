@@ -42,12 +42,8 @@ func newConfig(ctx context.Context, e *env, store *dataStore, c *clusterPart, de
 	if err = p.loadConfigs(ctx, deps); err != nil {
 		return nil, err
 	}
-	p.journal = config.NewApplier(p.service, config.Journal{
-		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB),
-		Current: p.store.readBarrier(p.store.embeddedDB), Keys: p.store.keys,
-		Peers: p.cluster.allNodes,
-	})
-	p.env.loops = append(p.env.loops, p.service.Run, p.service.FollowPlaces, p.journal.Run, p.rehashEmbedded)
+	p.journal = config.NewApplier(p.service, config.Journal{Store: p.store.Embedded, Keys: p.store.keys, Peers: p.cluster.allNodes})
+	p.env.loops = append(p.env.loops, p.service.Run, p.service.FollowPlaces, p.journal.Run, p.service.Rehash)
 	p.env.loops = append(p.env.loops, p.service.ReconcileLags(p.cluster.allNodes))
 	p.watchSharedDatabase(deps.auth)
 	p.longPolls, err = park.New(park.Options{
@@ -68,8 +64,8 @@ func (p *configPart) loadConfigs(ctx context.Context, deps *configDeps) error {
 	set := p.env.settings.Config
 	p.service = config.New(config.Options{
 		Retention: p.env.retention,
-		DB:        p.store.mainDB, Write: p.store.writer(p.store.mainDB), Log: p.env.log, Leads: p.cluster.isLeader,
-		Elected: p.cluster.leaderChanged, Current: p.store.readBarrier(p.store.mainDB), Shared: p.store.mainDB != p.store.embeddedDB,
+		Store:     p.store.Main, Log: p.env.log, Leads: p.cluster.isLeader,
+		Elected: p.cluster.leaderChanged, Shared: p.store.mainDB != p.store.embeddedDB,
 		Cache: set.Cache, MaxContent: set.MaxContent, MaxGray: set.GrayVersions, Gate: p.checkDirectWrite, Places: deps.places,
 		Quotas: persistence.Quotas{
 			Cluster: int64(set.ClusterQuota), Group: int64(set.GroupQuota),
@@ -79,7 +75,7 @@ func (p *configPart) loadConfigs(ctx context.Context, deps *configDeps) error {
 		MaxSize: int64(set.MaxSize), MaxAggrCount: int64(set.MaxAggrCount), MaxAggrSize: int64(set.MaxAggrSize),
 		RetentionDays: set.RetentionDays, HistoryKeep: set.HistoryVersions,
 		SearchQueue: set.SearchQueue, SearchThreads: set.SearchThreads, SearchWait: set.SearchWait,
-		Identity: p.store.mainGenerationID, Pruning: p.store.recordRetention, HistoryStart: deps.tombstones.HistoryStart,
+		Identity: p.store.Main.GenerationID, Embedded: p.store.Embedded, HistoryStart: deps.tombstones.HistoryStart,
 		CompareSecrets: p.env.inputs.masker.CompareSecrets,
 	})
 	if p.store.mainDB == p.store.embeddedDB && p.cluster.raft != nil {

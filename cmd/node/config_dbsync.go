@@ -26,6 +26,7 @@ func (p *configPart) watchSharedDatabase(users *auth.Service) {
 	}
 	p.follower = dbsync.New(o)
 	p.cluster.writes.AddExternal(p.follower)
+	p.store.Main.RecordIn(p.cluster.writes.External())
 	p.env.loops = append(p.env.loops, p.follower.Run)
 	p.env.warmUpHooks = append(p.env.warmUpHooks, p.follower.Join)
 }

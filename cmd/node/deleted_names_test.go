@@ -208,7 +208,7 @@ func TestNamesDeletedByAnEarlierRelease(t *testing.T) {
 	f.addMember("lead", "public")
 	f.mustDo("PUT /v3/admin/cs/draft/policy?namespaceId=public&approvers=lead,future")
 	for _, op := range []persistence.Op{persistence.RemoveTenant{ID: "shop"}, persistence.RemoveUser{Name: "lead"}} {
-		_, err := f.store.writer(f.store.mainDB)(audit.With(t.Context(), &audit.Act{User: "ann"}), op)
+		_, err := f.store.Main.Write(audit.With(t.Context(), &audit.Act{User: "ann"}), op)
 		st.Must(t, err)
 	}
 	f = f.restart()

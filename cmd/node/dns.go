@@ -48,7 +48,7 @@ func newDNS(ctx context.Context, e *env, store *dataStore, c *clusterPart, deps 
 	scheme := resolve.Scheme{Suffix: set.Suffix + ".", Namespace: cmp.Or(set.Namespace, naming.DefaultNamespace), Group: set.Group}
 	p.routeDeps = domains.Deps{Scheme: scheme, Bind: set.Bind, Port: func() int { return p.env.settings.DNS.Port }}
 	p.routeDeps.Zones, err = zones.New(ctx, zones.Options{
-		DB: store.embeddedDB, Write: store.writer(store.embeddedDB), Current: store.readBarrier(store.embeddedDB), Reserved: scheme.Suffix,
+		Store: store.Embedded, Reserved: scheme.Suffix,
 		Probes: health.Probes(p.env.egress), Switches: p.deps.healthSwitches, Log: p.env.log,
 	})
 	if err != nil {

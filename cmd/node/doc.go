@@ -15,8 +15,8 @@
 // The infrastructure parts are built first:
 //
 //   - storagePart locks the data directory and opens the databases.
-//   - clusterPart receives the databases, and holds the membership, Raft and readiness.
-//   - dataStore receives the databases and the cluster, and provides writers and read barriers.
+//   - dataStore holds a [store.Store] for each database, through which all services write.
+//   - clusterPart receives the databases and the embedded store, and holds the membership, Raft and readiness.
 //   - recoveryCopier receives the dataStore and the cluster, and replicates the embedded database
 //     to an external database.
 //   - authPart receives the dataStore and the cluster, and holds authentication and the audit log.
@@ -40,10 +40,10 @@
 // # Cycles
 //
 // A few dependencies are cyclic. Some are functions that resolve their target at call time: the
-// recovery copy writes through Raft, the registry requests health checks, rollouts read alarms, and
-// the change history notifies open consoles. The others are set after construction: the registry
-// queries the alarm service before it deletes a service, and the change history attaches to the
-// dataStore and to the services that it reads.
+// registry requests health checks, rollouts read alarms, and the change history notifies open
+// consoles. The others are set after construction: the embedded store receives Raft, which is seeded
+// from the store's recovery copy; the registry queries the alarm service before it deletes a service;
+// and the change history attaches to the stores and to the services that it reads.
 //
 // # Startup
 //

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/apply"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
@@ -60,7 +61,7 @@ type governanceDeps struct {
 	hub           *push.Hub
 	intentionGate *intention.Gate
 	timings       *sla.Timings
-	namingBarrier func(context.Context) error // nil on a standalone server
+	namingStore   *store.Store // nil on a standalone server
 	config        *config.Service
 	approvalGate  *changerequest.Gate
 	auth          *auth.Service
@@ -95,9 +96,8 @@ func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart
 	p.listeners = listeners.New(p.deps.config, p.cluster.allNodes, p.deps.auth, p.usage.Namer)
 	p.deps.config.CheckContent(p.rules.CheckBlocking)
 	p.catalog, err = catalog.New(ctx, catalog.Options{
-		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB),
-		Current: p.store.readBarrier(p.store.embeddedDB), Records: &p.store.records, Naming: p.deps.naming,
-		Usage: p.usage, Log: p.env.log,
+		Store: p.store.recordStore(), Naming: p.deps.naming,
+		Usage: p.usage,
 	})
 	if err != nil {
 		return nil, err
@@ -150,7 +150,7 @@ func (p *governancePart) openTrafficControl(ctx context.Context) (err error) {
 	}
 	p.intentions = intention.New(p.deps.intentionGate, p.deps.naming, clientRules, p.cluster.allNodes)
 	store := p.store.recordStore()
-	store.Current = p.deps.namingBarrier // rollouts also need the latest instances
+	store.Store = p.deps.namingStore // rollouts also need the latest instances
 	p.rollouts, err = rollout.New(ctx, rollout.Options{
 		Retention: p.env.retention,
 		Store:     store, Naming: p.deps.naming, Hub: p.deps.hub, Peers: p.cluster.allNodes,

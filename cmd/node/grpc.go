@@ -141,7 +141,7 @@ func (p *rpcPart) openFuzzyWatches() rpc.Fuzzy {
 func (p *rpcPart) openLocks() rpc.Locks {
 	set := p.env.settings.Locks
 	s := lock.New(lock.Options{
-		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB), Leads: p.cluster.isLeader,
+		Store: p.store.Embedded, Leads: p.cluster.isLeader,
 		Elected: p.cluster.leaderChanged, Log: p.env.log, Lease: set.Lease, MaxLease: set.MaxLease, Max: set.Max,
 	})
 	p.env.loops = append(p.env.loops, s.Run)

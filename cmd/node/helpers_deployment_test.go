@@ -24,6 +24,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/sleep"
+	"github.com/pharos-registry/pharos/service/base/store"
 )
 
 // deployment simulates the pods of a StatefulSet on an external database. To keep a seed cheap, a pod
@@ -213,7 +214,7 @@ func (d *deployment) run(ctx context.Context, p *simulatedPod, n *Node) {
 	}
 	n.startCluster(gctx, g, stack)
 	for _, loop := range n.env.loops {
-		g.Go(func() error { return loop(inBackground(gctx)) })
+		g.Go(func() error { return loop(store.InBackground(gctx)) })
 	}
 	if !d.idle {
 		g.Go(func() error { return keepWriting(n, d.ledger.writeConfig)(gctx) })

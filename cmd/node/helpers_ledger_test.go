@@ -157,7 +157,7 @@ func (l *writeLedger) writeConfig(ctx context.Context, n *Node) error {
 		return err
 	}
 	key, before := l.newKey(), l.clusterCount()
-	if _, err := n.store.writer(n.store.mainDB)(ctx, persistence.PublishConfig{
+	if _, err := n.store.Main.Write(ctx, persistence.PublishConfig{
 		Group: "G", DataID: key, Content: key, MD5: fmt.Sprintf("%x", md5.Sum([]byte(key))),
 	}); err != nil {
 		return err
@@ -175,7 +175,7 @@ func (l *writeLedger) writeConfig(ctx context.Context, n *Node) error {
 
 func (l *writeLedger) writeRecord(ctx context.Context, n *Node) error {
 	key := l.newKey()
-	if _, err := n.store.writer(n.store.embeddedDB)(ctx, persistence.PutDocument{
+	if _, err := n.store.Embedded.Write(ctx, persistence.PutDocument{
 		Kind: ledgerKind, Key: key, Body: "{}", Rows: 1 << 20,
 	}); err != nil {
 		return err
@@ -220,7 +220,7 @@ func (l *writeLedger) verify(n *Node) {
 	configs, acknowledged := slices.Clone(l.configs), slices.Clone(l.records[l.clusters[len(l.clusters)-1]])
 	l.mu.Unlock()
 	l.requireKeys("the last cluster", acknowledged)
-	if err := n.cluster.awaitCurrent(l.t.Context()); err != nil {
+	if err := n.store.Embedded.Current(l.t.Context()); err != nil {
 		l.t.Fatal(err)
 	}
 	stored, records := l.query("SELECT content FROM config_info"), l.recordsOf(n)

@@ -14,6 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 	"github.com/pharos-registry/pharos/service/config"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
@@ -25,6 +26,8 @@ type shopNode struct {
 
 	t    *testing.T
 	stop func()
+
+	writeObserver *storetest.Observer // see observeWrites
 }
 
 func shopSettings(dir string) settings.Settings {

@@ -47,7 +47,7 @@ func (n *Node) openAPI() (err error) {
 		Masker:      n.masker,
 		HSTS:        n.tls.httpConfig != nil,
 		Ready:       n.cluster.checkModule,
-		Current:     n.cluster.awaitCurrent,
+		Current:     n.store.Embedded.Current,
 		Barrier:     httpBarrier(n.cluster.writes),
 		Closed:      registry.Closed(n.naming.service),
 		Guard:       n.auth.guard,
@@ -94,7 +94,7 @@ func (n *Node) routes() [][]middleware.Route {
 func (n *Node) accountRoutes() [][]middleware.Route {
 	d := accounts.Deps{
 		Auth: n.auth.service, Guard: n.auth.guard, Audit: n.auth.audit, Namespaces: n.operations.namespaces,
-		Preferences: preference.New(n.store.mainDB, n.store.writer(n.store.mainDB)), Peers: n.cluster.allNodes,
+		Preferences: preference.New(n.store.mainDB, n.store.Main), Peers: n.cluster.allNodes,
 		Events: n.operations.monitor.Events, ContextPath: n.env.settings.Server.ContextPath, SetUp: n.auth.canCreateAdmin,
 		Redact: func(r *audit.Record) { n.api.RedactRecord(r) },
 	}

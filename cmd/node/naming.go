@@ -76,8 +76,8 @@ func (p *namingPart) openRegistry(deps namingDeps) (err error) {
 		p.env.clusterLoops = append(p.env.clusterLoops, p.env.leases.Run)
 	}
 	o := naming.Options{
-		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB), Records: &p.store.records, Log: p.env.log,
-		Labels: p.openLabels(), Leads: p.cleansUp, Current: p.readBarrier(), Detected: p.timings.Detected,
+		Store: p.registryStore(), Records: &p.store.records, Log: p.env.log,
+		Labels: p.openLabels(), Leads: p.cleansUp, Detected: p.timings.Detected,
 		Expire: set.ExpireInstance, ClientExpired: set.ClientExpired, Clock: &p.env.leases,
 		CleanEmptyInterval: set.CleanEmptyInterval, CleanEmptyAfter: set.CleanEmptyAfter,
 		CleanMetaInterval: set.CleanMetaInterval, CleanMetaAfter: set.CleanMetaAfter,

@@ -12,6 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/operations/nodes"
 )
@@ -74,16 +75,16 @@ func (p *namingPart) openDistro() error {
 	return nil
 }
 
-// readBarrier returns a function that waits until this node has all acknowledged Raft writes and
-// the ephemeral instances of all reachable nodes. It returns nil on a standalone server.
-func (p *namingPart) readBarrier() func(context.Context) error {
+// registryStore returns the embedded store. In a cluster, its read barrier also waits for the ephemeral
+// instances of all reachable nodes.
+func (p *namingPart) registryStore() *store.Store {
 	if p.cluster.raft == nil {
-		return nil
+		return p.store.Embedded
 	}
-	return func(ctx context.Context) error {
+	return p.store.Embedded.WithBarrier(func(ctx context.Context) error {
 		p.syncer.Current(ctx)
-		return p.cluster.awaitCurrent(ctx)
-	}
+		return nil
+	})
 }
 
 // ownerAddress returns the address of the node that owns the client with the given Distro tag. On a

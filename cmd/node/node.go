@@ -137,8 +137,9 @@ func (n *Node) buildStorage(ctx context.Context) (err error) {
 	n.env.watchDisk()
 	n.env.retention = retention.Open(filepath.Join(n.env.settings.Data.Dir, clockFile), n.env.log)
 	n.env.loops = append(n.env.loops, n.env.retention.Run)
-	n.cluster = newCluster(n.env, n.storage)
-	n.store = newDataStore(n.env, n.cluster, n.storage)
+	n.env.openTelemetry(ctx)
+	n.store = newDataStore(n.env, n.storage)
+	n.cluster = newCluster(n.env, n.storage, n.store.Embedded)
 	var recoveryCopy *recoverycopy.Copy
 	if n.storage.external != nil {
 		if n.copier, err = newRecoveryCopier(ctx, n.env, n.store, n.cluster); err != nil {
@@ -150,7 +151,6 @@ func (n *Node) buildStorage(ctx context.Context) (err error) {
 		}
 	}
 	n.storage.warnOfNacosDifferences(ctx)
-	n.env.openTelemetry(ctx)
 	n.env.loops = append(n.env.loops, func(ctx context.Context) error { return n.storage.watchDamage(ctx, n.cluster.raft) })
 	return n.cluster.open(ctx, recoveryCopy)
 }
@@ -192,7 +192,7 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 	}
 	if n.governance, err = newGovernance(ctx, e, store, c, &governanceDeps{
 		naming: n.naming.service, hub: n.naming.hub, intentionGate: n.naming.intentions,
-		timings: &n.naming.timings, namingBarrier: n.naming.readBarrier(),
+		timings: &n.naming.timings, namingStore: n.naming.registryStore(),
 		config: n.config.service, approvalGate: n.config.approvalGate, auth: n.auth.service, queries: n.queries,
 		serviceAlarms: func() []rollout.Alarm { return detect.ServiceAlarms(n.alarms.service) },
 		connected:     func() map[string]bool { return n.rpc.clientAddresses() },

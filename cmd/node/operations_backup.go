@@ -23,31 +23,28 @@ func (n *Node) buildRecovery() {
 	}
 	interval := (n.env.settings.Backup.Interval + time.Second - 1).Truncate(time.Second) // rounded up to whole seconds
 	n.operations.backups = backup.New(backup.Options{
-		Embedded: n.store.embeddedDB, Rows: n.store.mainDB, Keys: n.store.keys,
-		Current: n.cluster.awaitCurrent, Store: store, Peers: otherNodes,
+		Embedded: n.store.Embedded, Rows: n.store.Main, Keys: n.store.keys,
+		Store: store, Peers: otherNodes,
 		Temp:     filepath.Join(n.env.settings.Data.Dir, datadir.Temp),
 		Interval: interval, Keep: n.env.settings.Backup.Keep,
 		// Every ready node runs the schedule for a backup directory. For any other store, only the leader does.
 		Schedules: func() bool { return n.cluster.check(notReady) == nil && (local || n.cluster.isLeader()) },
-		Node:      n.cluster.ops.Address(), Version: n.env.version, Log: n.env.log, Identity: n.store.generationIDs,
+		Node:      n.cluster.ops.Address(), Version: n.env.version, Log: n.env.log, Identity: n.store.GenerationIDs,
 	})
 	n.env.loops = append(n.env.loops, n.operations.backups.Run)
 	n.env.closers = append(n.env.closers, n.operations.backups.Close)
 	registerBackupMetrics(n.env.metrics, n.operations.backups.Schedule)
 	n.operations.restores = restore.New(restore.Options{
 		Backups: n.operations.backups, Config: n.config.service, Records: &n.store.records,
-		Embedded: n.store.embeddedDB, Rows: n.store.mainDB,
-		WriteEmbedded: n.store.writer(n.store.embeddedDB),
-		WriteRows:     n.store.writer(n.store.mainDB),
-		Rollouts:      n.governance.rollouts, Current: n.cluster.awaitCurrent,
-		Configs: n.env.settings.Server.HasConfig(), Naming: n.env.settings.Server.HasNaming(),
+		Embedded: n.store.Embedded, Rows: n.store.Main,
+		Rollouts: n.governance.rollouts,
+		Configs:  n.env.settings.Server.HasConfig(), Naming: n.env.settings.Server.HasNaming(),
 		RetentionDays: n.env.settings.Config.RetentionDays, HistoryKeep: n.env.settings.Config.HistoryVersions,
 	})
 	n.operations.migration = &transfer.Server{
-		Rows: transfer.Rows{DB: n.store.mainDB}, Write: n.store.writer(n.store.mainDB), Current: n.store.readBarrier(n.store.mainDB),
+		Store: n.store.Main, Embedded: n.store.Embedded, Records: &n.store.records,
 		Config: n.operations.enabled.config, Naming: n.operations.enabled.naming, Spaces: n.operations.namespaces,
-		Auth: n.auth.service, Gate: n.config.checkDirectWrite, Identity: n.store.generationIDs,
-		Records: &n.store.records, CurrentRecords: n.store.readBarrier(n.store.embeddedDB),
+		Auth: n.auth.service, Gate: n.config.checkDirectWrite, Identity: n.store.GenerationIDs,
 	}
 }
 

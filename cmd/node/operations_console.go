@@ -39,13 +39,12 @@ func (n *Node) buildChangeHistory() {
 	n.operations.history = changes.New(changes.Options{
 		File:  filepath.Join(n.env.settings.Data.Dir, changeHistoryFile),
 		Peers: n.cluster.allNodes, Audit: n.auth.audit, Log: n.env.log, Masker: n.masker,
-		DB: n.store.embeddedDB, Write: n.store.writer(n.store.embeddedDB), Current: n.cluster.awaitCurrent, Records: &n.store.records,
+		Store: n.store.Embedded, Main: n.store.Main, Records: &n.store.records,
 		Config: n.config.service, Naming: n.naming.service, Zones: n.dns.routeDeps.Zones, Namespaces: n.operations.namespaces,
 		Auth: n.auth.service, Intentions: n.governance.intentions, Rollouts: n.governance.rollouts, SLA: n.governance.sla,
 		Listeners: n.governance.listeners, Guards: n.governance.configGuards,
 		Changed: func(e *changes.Event) { n.operations.monitor.HistoryChanged(e.Subject) },
 	})
-	n.store.history = n.operations.history
 	guardDeletedNames(deletedNameDeps{
 		namespaces: n.operations.namespaces, tombstones: n.tombstones, history: n.operations.history,
 		auth: n.auth.service, approvalGate: n.config.approvalGate, intentions: n.naming.intentions,

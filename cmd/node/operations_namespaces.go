@@ -20,7 +20,7 @@ func newNamespaces(store *dataStore, c *clusterPart, registry *naming.Service, c
 	// A service counts if it has instances, or a definition that outlives them.
 	countServices := func(id string) int { return registry.Sum(naming.Scope{Namespace: id}).Kept }
 	configs.CountServicesWith(countServices)
-	namespaces := namespace.New(store.mainDB, store.writer(store.mainDB), store.readBarrier(store.mainDB), countServices)
+	namespaces := namespace.New(store.Main, countServices)
 	if store.mainDB == store.embeddedDB {
 		namespaces.Keep(store.embeddedDB, configs.CountOf)
 	}
@@ -31,14 +31,14 @@ func newNamespaces(store *dataStore, c *clusterPart, registry *naming.Service, c
 // clearNamespace removes the records of a deleted namespace and stops measuring the availability of
 // its services. That data is in the embedded database, even if an external database is configured.
 func clearNamespace(ctx context.Context, store *dataStore, c *clusterPart, objectives *sla.Service, id string) error {
-	err := c.awaitCurrent(ctx)
+	err := store.Embedded.Current(ctx)
 	if err == nil {
 		err = store.records.RemoveNamespace(ctx, id)
 	}
 	for _, k := range objectives.Measured(id) {
 		if err == nil {
 			key := persistence.ServiceKey{Namespace: id, Group: k.Group, Name: k.Service}
-			_, err = store.writer(store.embeddedDB)(ctx, persistence.RemoveService{ServiceKey: key, ByHand: true})
+			_, err = store.Embedded.Write(ctx, persistence.RemoveService{ServiceKey: key, ByHand: true})
 		}
 	}
 	return service.Stored(err)

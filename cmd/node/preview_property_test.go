@@ -16,6 +16,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/console/changes"
@@ -100,10 +101,10 @@ func (c *scheduleClient) Viewer() config.Viewer {
 func newChangeSchedule(t *testing.T, seed uint64) *changeSchedule {
 	t.Helper()
 	s := &changeSchedule{shopNode: newShopNode(t), rand: rand.New(rand.NewPCG(seed, 37)), changes: map[string]storedChange{}, bases: rolloutBases{}}
-	s.store.testHookWrite = func(ctx context.Context, op persistence.Op, write config.Writer) (persistence.Result, error) {
+	s.observeWrites(func(ctx context.Context, op persistence.Op, next store.Next) (persistence.Result, error) {
 		s.writes.Add(1)
-		return write(ctx, op)
-	}
+		return next.Write(ctx, op)
+	})
 	s.shopNode.run(s.governance.changeRequests.Run)
 	for _, name := range scheduleConfigs {
 		s.seedConfig("", name, s.randomContent(""))

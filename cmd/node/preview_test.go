@@ -187,7 +187,7 @@ func TestDryRunsAndApprovalsFailClosed(t *testing.T) {
 	if err := f.config.service.Publish(dry, config.Publish{Key: st.Config("shop", "a"), Content: "x"}); err == nil || f.config.service.MD5(st.Config("shop", "a"), "") != "" {
 		t.Errorf("publishing in a dry run that records no configs: %v", err)
 	}
-	if _, err := config.GatedWriter(f.config.service)(t.Context(), persistence.RemoveTenant{ID: "shop"}); err == nil {
+	if _, err := config.WriteGated(t.Context(), f.config.service, persistence.RemoveTenant{ID: "shop"}); err == nil {
 		t.Error("the approval gate passed an operation that it does not know")
 	}
 	for _, r := range f.api.Routes() {

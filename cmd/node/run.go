@@ -15,6 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/node/internal/httpstop"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/persistence/sleep"
+	"github.com/pharos-registry/pharos/service/base/store"
 )
 
 // Run serves until ctx is canceled, and then waits for in-flight requests. If a background loop
@@ -40,7 +41,7 @@ func (n *Node) Run(ctx context.Context) error {
 	stack := &loopStack{failed: make(chan error, 1)}
 	n.startCluster(gctx, g, stack)
 	for _, loop := range n.env.loops {
-		g.Go(func() error { return loop(inBackground(gctx)) })
+		g.Go(func() error { return loop(store.InBackground(gctx)) })
 	}
 	stop := &shutdown{node: n, ports: []*httpstop.Port{port}, stopParts: stopParts}
 	n.startHTTPServer(g, port, n.api, n.api.ShortRequests()...)
@@ -111,7 +112,7 @@ func (n *Node) startCluster(ctx context.Context, g *errgroup.Group, stack *loopS
 	stack.start(ctx, n.cluster.members.Run)
 	stack.start(ctx, n.cluster.raft.Run)
 	for _, run := range n.env.clusterLoops {
-		stack.start(inBackground(ctx), run)
+		stack.start(store.InBackground(ctx), run)
 	}
 	g.Go(func() error {
 		defer n.cluster.leave(ctx)

@@ -17,6 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/recoverycopy"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/store"
 )
 
 // checkDataDir reports whether the server could create, lock and use its data directory.
@@ -190,7 +191,7 @@ func (s *startup) rehearseAdmin(ctx context.Context) {
 	quiet := &env{settings: s.env.settings, log: slog.New(slog.DiscardHandler)}
 	in := &s.env.inputs
 	service, err := auth.New(ctx, auth.Options{
-		Store: s.mainDB, External: s.external, Write: s.mainDB.Apply, Second: in.ldap, OIDC: in.oidc, Log: quiet.log,
+		Store: store.Plain(s.mainDB), External: s.external, Second: in.ldap, OIDC: in.oidc, Log: quiet.log,
 	})
 	if s.add(err) {
 		return

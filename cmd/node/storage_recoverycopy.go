@@ -10,10 +10,9 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
-	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/recoverycopy"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/base/store"
 )
 
 const (
@@ -39,8 +38,9 @@ const (
 // database. Only the leader writes the copy. If another server sharing the database is the copy's holder (its
 // writer), the leader can instead follow the copy, by applying it to the embedded database.
 type recoveryCopier struct {
-	env     *env
-	cluster *clusterPart
+	env      *env
+	cluster  *clusterPart
+	embedded *store.Store
 
 	recoveryCopy *recoverycopy.Copy
 	leading      bool                  // this node is the leader and has caught up
@@ -54,12 +54,8 @@ type recoveryCopier struct {
 // directory, it also restores that directory from the recovery copy. A cluster is restored later,
 // by clusterRecovery.
 func newRecoveryCopier(ctx context.Context, e *env, store *dataStore, c *clusterPart) (*recoveryCopier, error) {
-	write := func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
-		return store.writer(store.embeddedDB)(audit.With(ctx, nil), op) // a change of role is not part of the request that causes it
-	}
-	r := &recoveryCopier{env: e, cluster: c}
-	r.recoveryCopy = recoverycopy.New(store.embeddedDB, store.external, write, r.createAside) //nolint:contextcheck // New reads one row of a local file
-	store.recoveryCopy = r.recoveryCopy
+	r := &recoveryCopier{env: e, cluster: c, embedded: store.Embedded}
+	r.recoveryCopy = store.Embedded.OpenRecoveryCopy(store.external, r.createAside) //nolint:contextcheck // New reads one row of a local file
 	e.loops = append(e.loops, r.run)
 	store.embeddedDB.ObserveRestore(r.logCloneHold)
 	r.logCloneHold()
@@ -139,7 +135,7 @@ func (c *recoveryCopier) run(ctx context.Context) error {
 func (c *recoveryCopier) copyWhileLeader(ctx context.Context) error {
 	defer c.lastErr.Store(nil)
 	defer c.unheld.Store(false)
-	err := c.cluster.awaitCurrent(ctx)
+	err := c.embedded.Current(ctx)
 	c.leading = err == nil
 	for c.leading && ctx.Err() == nil {
 		start := time.Now()
@@ -201,7 +197,7 @@ func (c *recoveryCopier) TakeOver(ctx context.Context) (kept string, holdEnded b
 	if c == nil {
 		return "", false, service.Errorf(service.BadParam, "this server uses no external database, so it has no recovery copy").Because("no_recovery_copy")
 	}
-	if err := c.cluster.awaitCurrent(ctx); err != nil {
+	if err := c.embedded.Current(ctx); err != nil {
 		return "", false, err
 	}
 	kept, err := c.replaceCopy(ctx)

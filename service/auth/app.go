@@ -258,7 +258,7 @@ func (s *Service) commitAll(ctx context.Context, ops []persistence.Op) (hadDupli
 	}
 	defer s.reloadAfterWrite(ctx)
 	for _, op := range ops {
-		switch _, err := s.o.Write(ctx, op); {
+		switch _, err := s.o.Store.Write(ctx, op); {
 		case errors.Is(err, persistence.ErrExists):
 			hadDuplicate = true
 		case err != nil:
@@ -300,3 +300,11 @@ func (s *Service) CheckPasswordChange(caller, user string) error {
 	}
 	return nil
 }
+
+// CredentialsVersion is the first LogVersion at which all builds accept an application's previous password,
+// tokens that expire when idle, and the login tokens of named tokens.
+// For 0.9.0: its nodes support none of these, nor the records of applications in GatedKinds.
+const CredentialsVersion = 10
+
+// GatedKinds returns the value of store.Cluster.GatedKinds.
+func GatedKinds() map[string]int { return map[string]int{ApplicationKind: CredentialsVersion} }

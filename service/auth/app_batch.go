@@ -167,10 +167,10 @@ func (b *ApplicationBatch) writeGroup(ctx context.Context, changes []Application
 	if err != nil {
 		return err
 	}
-	_, err = b.s.o.Write(ctx, batch)
+	_, err = b.s.o.Store.Write(ctx, batch)
 	if errors.Is(err, persistence.ErrUnsupported) { // see revokeTokens
 		batch.Revocations = nil
-		_, err = b.s.o.Write(ctx, batch)
+		_, err = b.s.o.Store.Write(ctx, batch)
 	}
 	switch isDuplicate := errors.Is(err, persistence.ErrExists); {
 	case (isDuplicate || errors.Is(err, persistence.ErrValue)) && len(changes) > 1:

@@ -11,6 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth/internal/policy"
+	"github.com/pharos-registry/pharos/service/base/store"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 	"github.com/pharos-registry/pharos/test/support/faketime"
 )
 
@@ -53,19 +55,19 @@ func TestBatchCanBeRepeatedAfterAFailedWrite(t *testing.T) {
 	for _, tookEffect := range []bool{false, true} {
 		s, password := openRecordService(t, Options{}), NewApplicationPassword()
 		s.createApp(t, "old", readDev)
-		write := s.o.Write
+		write := s.db.Apply
 		_, err := write(t.Context(), persistence.AddPermission{Role: "app:new", Resource: readDev.Resource, Action: "r"}) // of a deleted application
 		requireNoError(t, err)
-		s.o.Write = func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+		s.o.Store = storetest.New(s.db, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 			if tookEffect {
 				_, _ = write(ctx, op)
 			}
 			return persistence.Result{}, persistence.ErrUnavailable
-		}
+		})
 		if _, err := s.applySpecs(t, specs, password); err == nil || s.Exists("new") != tookEffect {
 			t.Errorf("took effect %v: %v", tookEffect, err)
 		}
-		s.o.Write = write
+		s.o.Store = store.Plain(s.db)
 		_, err = s.applySpecs(t, specs, password)
 		requireNoError(t, err)
 		if s.loginToken(t, "new", password) == "" || !s.reads("new", "prod") || !s.reads("old", "prod") || s.reads("new", "dev") || s.reads("old", "dev") {
@@ -76,11 +78,11 @@ func TestBatchCanBeRepeatedAfterAFailedWrite(t *testing.T) {
 
 func TestBatchStopsAtTheRejectedApplication(t *testing.T) {
 	s := openRecordService(t, Options{})
-	write := s.o.Write
-	s.o.Write = func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+	write := s.db.Apply
+	s.o.Store = storetest.New(s.db, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 		_, _ = write(ctx, persistence.AddPermission{Role: "app:b", Resource: readDev.Resource, Action: "r"}) // a concurrent change
 		return write(ctx, op)
-	}
+	})
 	written, err := s.applySpecs(t, []ApplicationSpec{{"a", nil}, {"b", []Permission{readDev}}, {"c", nil}}, NewApplicationPassword())
 	if err == nil || written != 1 || !s.Exists("a") || s.Exists("b") || s.Exists("c") {
 		t.Errorf("%d written, the users %v: %v", written, s.Users("", false), err)
@@ -106,15 +108,15 @@ func TestBatchTakesOverNoAccountAndAcceptsNoWeakPassword(t *testing.T) {
 func TestBatchMarksApplicationsConcurrently(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := openRecordService(t, Options{})
-		store, release := s.o.Records, make(chan struct{})
+		slow, release := s.o.Records, make(chan struct{})
 		var waiting atomic.Int64
-		store.Registry, store.Write = nil, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+		slow.Registry, slow.Store = nil, storetest.New(s.db, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 			waiting.Add(1)
 			<-release
 			return s.db.Apply(ctx, op)
-		}
+		})
 		var err error
-		s.policy, err = policy.Open(t.Context(), store)
+		s.policy, err = policy.Open(t.Context(), slow)
 		requireNoError(t, err)
 		var specs []ApplicationSpec
 		for i := range 16 {

@@ -56,7 +56,7 @@ type applicationStore struct {
 }
 
 func (a *applicationStore) open(ctx context.Context, store records.Store) (err error) {
-	if store.DB != nil {
+	if store.Store != nil {
 		// The change history shows a rotation as a change of the password.
 		kind := records.Kind{Name: ApplicationKind, Plural: "applications", Total: maxApplications, Secret: true, Bookkeeping: true, Resource: "console/users"}
 		a.table, err = records.Open(ctx, store, kind, records.Hooks[applicationRecord]{Changed: func(records.Key, *applicationRecord) { a.changes.Add(1) }})

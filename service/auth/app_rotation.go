@@ -57,7 +57,7 @@ func (s *Service) awaitPeers(ctx context.Context) {
 func (s *Service) catchUp(struct{}) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), catchUpTimeout)
 	defer cancel()
-	return (s.o.Records.Current == nil || s.o.Records.Current(ctx) == nil) && s.Reload(ctx) == nil
+	return (s.o.Records.Store == nil || s.o.Records.Current(ctx) == nil) && s.Reload(ctx) == nil
 }
 
 // checkNoRotation returns an error if a rotation is in progress while the users table has the hash current.
@@ -157,7 +157,7 @@ func (s *Service) prepareRotationEnd(ctx context.Context, x RotationEnd, label s
 		return passwordHashes{}, nil, err
 	}
 	// "No rotation" must not be the result of outdated data, because the caller then considers the password ended.
-	if s.o.Records.Current != nil {
+	if s.o.Records.Store != nil {
 		if err := s.o.Records.Current(ctx); err != nil {
 			return passwordHashes{}, nil, err
 		}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 	"github.com/pharos-registry/pharos/test/support/faketime"
 )
 
@@ -106,13 +108,13 @@ func TestFailedRotationKeepsThePassword(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := openRecordService(t, Options{})
 		d := s.deploy(t, s.createApp(t, "orders"))
-		s.o.Write = func(context.Context, persistence.Op) (persistence.Result, error) {
+		s.o.Store = storetest.New(s.db, func(context.Context, persistence.Op) (persistence.Result, error) {
 			return persistence.Result{}, persistence.ErrUnavailable
-		}
+		})
 		if _, err := s.RotatePassword(t.Context(), AdminName, "orders"); !service.Is(err, service.Unavailable) {
 			t.Fatal(err)
 		}
-		s.o.Write = s.db.Apply
+		s.o.Store = store.Plain(s.db)
 		if _, err := s.RotatePassword(t.Context(), AdminName, "orders"); !service.Is(err, service.Conflict) { // the write may still arrive
 			t.Errorf("an immediate retry: %v", err)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 )
 
 var (
@@ -100,12 +101,12 @@ func TestCreateApplicationRejectsInvalidRequests(t *testing.T) {
 
 func TestFailedCreationCanBeRepeated(t *testing.T) {
 	s := openRecordService(t, Options{})
-	s.o.Write = func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+	s.o.Store = storetest.New(s.db, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 		if p, ok := op.(persistence.AddPermission); ok && p.Resource == readProd.Resource {
 			return persistence.Result{}, persistence.ErrNarrow
 		}
 		return s.db.Apply(ctx, op)
-	}
+	})
 	if _, err := s.CreateApplication(t.Context(), "orders", []Permission{readDev, readProd}); !service.Is(err, service.BadParam) {
 		t.Fatal(err)
 	}
@@ -138,13 +139,13 @@ func TestDeletedApplicationLeavesNothingToInherit(t *testing.T) {
 func TestChangeOfPermissionsNeverDeniesWhatBothListsAllow(t *testing.T) {
 	s := openRecordService(t, Options{})
 	s.createApp(t, "orders", Permission{"dev:*:config/*", "r"}, readProd)
-	s.o.Write = func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+	s.o.Store = storetest.New(s.db, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 		r, err := s.db.Apply(ctx, op)
 		if s.Reload(ctx) != nil || !s.reads("orders", "dev") {
 			t.Errorf("denied after %+v", op)
 		}
 		return r, err
-	}
+	})
 	requireNoError(t, s.SetApplicationPermissions(t.Context(), "orders", []Permission{readDev}))
 	if s.reads("orders", "prod") {
 		t.Error("a removed permission still applies")

@@ -13,6 +13,7 @@ import (
 	"github.com/go-ldap/ldap/v3"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/test/support/need"
 	"github.com/pharos-registry/pharos/test/support/server"
 	"github.com/pharos-registry/pharos/test/support/wait"
@@ -144,7 +145,7 @@ func TestLDAPUsers(t *testing.T) {
 	t.Parallel()
 	address, stop := startSlapd(t)
 	_, db := openService(t)
-	s, err := New(t.Context(), Options{Store: db, Write: db.Apply, Signer: newTestSigner(t), Log: slog.New(slog.DiscardHandler), Second: newTestLDAP(t, address, nil)})
+	s, err := New(t.Context(), Options{Store: store.Plain(db), Signer: newTestSigner(t), Log: slog.New(slog.DiscardHandler), Second: newTestLDAP(t, address, nil)})
 	if err != nil {
 		t.Fatal(err)
 	}

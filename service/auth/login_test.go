@@ -12,6 +12,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store"
 )
 
 func openService(tb testing.TB) (*Service, *persistence.DB) {
@@ -21,7 +22,7 @@ func openService(tb testing.TB) (*Service, *persistence.DB) {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { _ = db.Close() })
-	s, err := New(tb.Context(), Options{Store: db, Write: db.Apply, Signer: newTestSigner(tb), Log: slog.New(slog.DiscardHandler)})
+	s, err := New(tb.Context(), Options{Store: store.Plain(db), Signer: newTestSigner(tb), Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -17,6 +17,8 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/base/store"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 	"github.com/pharos-registry/pharos/test/sso"
 	"github.com/pharos-registry/pharos/test/support/wait"
 )
@@ -36,14 +38,14 @@ func openRecordService(tb testing.TB, o Options) *recordService {
 	unused, db := openService(tb)
 	_ = unused.Close()
 	x.db = db
-	o.Store, o.Write, o.Signer, o.Log = x.db, x.db.Apply, newTestSigner(tb), slog.New(slog.DiscardHandler)
-	o.Records = records.Store{DB: x.db, Log: o.Log, Registry: &records.Registry{}, Write: func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+	o.Store, o.Signer, o.Log = store.Plain(x.db), newTestSigner(tb), slog.New(slog.DiscardHandler)
+	o.Records = records.Store{Log: o.Log, Registry: &records.Registry{}, Store: storetest.New(x.db, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 		x.writes.Add(1)
 		if x.failWrites.Load() {
 			return persistence.Result{}, service.Errorf(service.Unavailable, "no leader")
 		}
 		return x.db.Apply(ctx, op)
-	}}
+	})}
 	var err error
 	if x.Service, err = New(tb.Context(), o); err != nil {
 		tb.Fatal(err)

@@ -17,6 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth/internal/policy"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 )
@@ -37,9 +38,6 @@ var (
 	errDenied    = service.Errorf(service.Forbidden, msgDenied)
 )
 
-// Writer commits an op, either directly or through the Raft log.
-type Writer func(ctx context.Context, op persistence.Op) (persistence.Result, error)
-
 // Authenticator checks the passwords of external users, such as LDAP users.
 type Authenticator interface {
 	// Authenticate returns the name to which the user's roles are bound. It returns a
@@ -49,19 +47,15 @@ type Authenticator interface {
 
 // Options configures a Service.
 type Options struct {
-	Store *persistence.DB
-	// External is Store if that is an external database. Without it, other writers' changes are not looked up.
+	Store *store.Store // stores the users, roles and permissions
+	// External is the database of Store if that is external. Without it, other writers' changes are not looked up.
 	External *persistence.External
-	Write    Writer
 	Signer   *Signer
 	// Incomplete, if not nil, reports whether this node is new and may lack accounts or retired keys.
 	Incomplete func() bool
 	Log        *slog.Logger
 	Second     Authenticator // the fallback authenticator, tried if the local password does not match; may be nil
-	// Current is a read barrier: it waits until the local tables include the writes made on other
-	// nodes. It is nil if no wait is ever needed.
-	Current func(ctx context.Context) error
-	// Records stores named tokens and external users. Both are unsupported if Records.DB is nil.
+	// Records stores named tokens and external users. Both are unsupported if Records.Store is nil.
 	Records records.Store
 	OIDC    *OIDCOptions // nil disables single sign-on
 	// MaxTokenLifetime limits the lifetime of named tokens, including existing ones. Zero means ten years.
@@ -117,7 +111,7 @@ type Service struct {
 func New(ctx context.Context, o Options) (*Service, error) {
 	s := &Service{o: o, throttle: newLoginThrottle(), scan: defaultPasswordScan{unfinished: make(service.Signal, 1)}}
 	s.tables = tableLoader{
-		store: o.Store, external: o.External, methods: newLoginMethods(&o), log: o.Log, snapshots: &s.snapshots,
+		store: o.Store.DB, external: o.External, methods: newLoginMethods(&o), log: o.Log, snapshots: &s.snapshots,
 		reloadRequested: make(service.Signal, 1), syncRequested: make(service.Signal, 1),
 	}
 	if o.OIDC != nil {
@@ -240,16 +234,16 @@ const catchUpTimeout = time.Second
 
 // Fresh is a read barrier: it catches up with the writes of other nodes, and reports whether the
 // auth data has changed since version, a result of Version. If so, the caller should reevaluate a
-// denial. If catching up fails or Options.Current is nil, Fresh returns false and the current data
+// denial. If catching up fails or the store has no barrier, Fresh returns false and the current data
 // stays in use. A caller that needs only the barrier passes 0 and ignores the result. Fresh does not
 // query an external database; see [Service.Recheck].
 func (s *Service) Fresh(ctx context.Context, version uint64) bool {
-	if s.o.Current == nil {
+	if !s.o.Store.HasBarrier() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	if s.o.Current(ctx) != nil {
+	if s.o.Store.Current(ctx) != nil {
 		return false
 	}
 	if s.tables.reloadIfStale(ctx) != nil {
@@ -364,7 +358,7 @@ func (s *snapshot) isAdmin(user string) bool {
 
 // commit writes an op and updates the snapshot, so that the change applies to the next request.
 func (s *Service) commit(ctx context.Context, op persistence.Op) error {
-	if _, err := s.o.Write(ctx, op); err != nil {
+	if _, err := s.o.Store.Write(ctx, op); err != nil {
 		return err
 	}
 	s.reloadAfterWrite(ctx)
@@ -379,7 +373,7 @@ func (s *Service) commit(ctx context.Context, op persistence.Op) error {
 
 // applyChanges is like Reload, but does not look for changes in an external database.
 func (s *Service) applyChanges(ctx context.Context) (err error) {
-	if s.o.Store.Shared() { // the writer, a report and followChanges share one rebuild
+	if s.o.Store.DB.Shared() { // the writer, a report and followChanges share one rebuild
 		err = s.Refresh(ctx)
 	} else {
 		err = s.tables.rebuild(ctx, false)

@@ -10,6 +10,8 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 )
 
 // Until the tables have been read, no login succeeds and management requires authentication. After
@@ -33,7 +35,7 @@ func TestDatabaseUnavailable(t *testing.T) {
 			}
 			return db.Apply(ctx, op)
 		}
-		s, err := New(ctx, Options{Store: db, Write: write, Signer: newTestSigner(t), Log: slog.New(slog.DiscardHandler)})
+		s, err := New(ctx, Options{Store: storetest.New(db, write), Signer: newTestSigner(t), Log: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -97,7 +99,7 @@ func TestResumeAndGlance(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = db.Close() })
-	s, err := New(ctx, Options{Store: db, Write: db.Apply, Signer: newTestSigner(t), Log: slog.New(slog.DiscardHandler)})
+	s, err := New(ctx, Options{Store: store.Plain(db), Signer: newTestSigner(t), Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,7 +153,7 @@ func TestMissingRevocationTable(t *testing.T) {
 		}
 		return db.Apply(ctx, op)
 	}
-	s, err := New(ctx, Options{Store: db, Write: write, Signer: newTestSigner(t), Log: slog.New(slog.DiscardHandler)})
+	s, err := New(ctx, Options{Store: storetest.New(db, write), Signer: newTestSigner(t), Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,8 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 )
 
 // openNodes returns n services that share one database. The users have no valid password hash,
@@ -31,7 +33,7 @@ func openNodes(t *testing.T, n int, users ...string) []*Service {
 	}
 	out := make([]*Service, n)
 	for i := range out {
-		if out[i], err = New(t.Context(), Options{Store: db, Write: db.Apply, Signer: newTestSigner(t), Log: slog.New(slog.DiscardHandler)}); err != nil {
+		if out[i], err = New(t.Context(), Options{Store: store.Plain(db), Signer: newTestSigner(t), Log: slog.New(slog.DiscardHandler)}); err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = out[i].Close() })
@@ -151,8 +153,8 @@ func TestSessionRevocationWriteFailure(t *testing.T) {
 		persistence.ErrUnsupported: service.Unsupported, persistence.ErrTooMany: service.TooMany, persistence.ErrUnavailable: service.Unavailable,
 		persistence.ErrValue: service.BadParam, errors.New("what"): service.Internal,
 	} {
-		write := one.o.Write
-		one.o.Write = func(context.Context, persistence.Op) (persistence.Result, error) { return persistence.Result{}, cause }
+		working := one.o.Store
+		one.o.Store = storetest.New(working.DB, func(context.Context, persistence.Op) (persistence.Result, error) { return persistence.Result{}, cause })
 		text, c := mustOpenSession(t, one, "li")
 		if err := one.EndSession(t.Context(), "li", c.ID); service.CodeOf(err) != code {
 			t.Errorf("%v: one: %v", cause, err)
@@ -167,7 +169,7 @@ func TestSessionRevocationWriteFailure(t *testing.T) {
 		if _, err := one.Session(text); !errors.Is(err, ErrExpired) {
 			t.Errorf("%v: the log-out: %v", cause, err)
 		}
-		one.o.Write = write
+		one.o.Store = working
 	}
 }
 

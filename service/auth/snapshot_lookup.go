@@ -43,7 +43,7 @@ type Rejected struct {
 
 // Recheck is like [Service.Fresh], and also looks for changes that Nacos or SQL has made to the caller's account.
 func (s *Service) Recheck(ctx context.Context, version uint64, r Rejected) bool {
-	if !s.o.Store.Shared() {
+	if !s.o.Store.DB.Shared() {
 		return s.Fresh(ctx, version)
 	}
 	if r.User == "" && r.Token != "" && !IsNamed(r.Token) {
@@ -64,7 +64,7 @@ func (s *Service) Recheck(ctx context.Context, version uint64, r Rejected) bool 
 
 // recheckLogin is Recheck for a rejected password.
 func (s *Service) recheckLogin(ctx context.Context, version uint64, user, address string) bool {
-	if !s.o.Store.Shared() {
+	if !s.o.Store.DB.Shared() {
 		return s.Fresh(ctx, version)
 	}
 	s.lookUpRejected(ctx, lookupKey{user: user, forLogin: true}, address)

@@ -52,7 +52,7 @@ var errNoRecords = service.Errorf(service.Unsupported, "named tokens and externa
 	Because("no_record_storage")
 
 func (s *snapshotStore) openTables(ctx context.Context, store records.Store) (err error) {
-	if store.DB == nil {
+	if store.Store == nil {
 		return nil
 	}
 	tokens := records.Kind{Name: "token", Plural: "tokens", Total: maxTokens, Secret: true, Resource: "console/users"}

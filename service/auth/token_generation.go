@@ -39,7 +39,7 @@ func (s *Service) syncSessionCutoffs(ctx context.Context, user string) {
 func (s *Service) syncRevocations(ctx context.Context, user string, withSessions bool) {
 	ctx, cancel := context.WithTimeout(ctx, cutoffSyncTimeout)
 	defer cancel()
-	if !s.o.Store.Shared() {
+	if !s.o.Store.DB.Shared() {
 		s.Fresh(ctx, 0)
 		return
 	}

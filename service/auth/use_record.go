@@ -50,7 +50,7 @@ type useRecords struct {
 
 // open loads the records. removed is called on each node for a record that is removed.
 func (u *useRecords) open(ctx context.Context, store records.Store, removed func(key string)) (err error) {
-	if store.DB == nil {
+	if store.Store == nil {
 		return nil
 	}
 	kind := records.Kind{Name: "account use", Plural: "records of use", Total: maxUseRecords, Secret: true, Bookkeeping: true, Resource: "console/users"}

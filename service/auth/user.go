@@ -309,7 +309,7 @@ func (s *Service) AddPermission(ctx context.Context, role, resource, action stri
 
 // lookUpRole brings the permissions of a role up to date.
 func (s *Service) lookUpRole(ctx context.Context, role string) error {
-	if !s.o.Store.Shared() {
+	if !s.o.Store.DB.Shared() {
 		return s.Reload(ctx)
 	}
 	return s.tables.lookUp(ctx, persistence.AccountKeys{Roles: []string{role}}, func() {})

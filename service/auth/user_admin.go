@@ -219,7 +219,7 @@ func (s *Service) storeAdminPassword(ctx context.Context, admin FirstAdmin, exis
 // grantAdminRole assigns AdminRole to user. It replaces a row that differs only in ways that the
 // database ignores, such as case, because the table cannot hold both.
 func (s *Service) grantAdminRole(ctx context.Context, user string) error {
-	rows, err := s.o.Store.Roles(ctx, persistence.Match{Text: user}, persistence.Match{Text: AdminRole}, 1, wholeTablePageSize)
+	rows, err := s.o.Store.DB.Roles(ctx, persistence.Match{Text: user}, persistence.Match{Text: AdminRole}, 1, wholeTablePageSize)
 	if err != nil {
 		return translateDBError(err)
 	}
@@ -237,7 +237,7 @@ func (s *Service) grantAdminRole(ctx context.Context, user string) error {
 // storedUser returns the row that occupies name in the users table, or nil. Its name can differ
 // from name if the table ignores case or trailing spaces.
 func (s *Service) storedUser(ctx context.Context, name string) (*persistence.User, error) {
-	rows, err := s.o.Store.Users(ctx, persistence.Match{Text: name}, 1, wholeTablePageSize)
+	rows, err := s.o.Store.DB.Users(ctx, persistence.Match{Text: name}, 1, wholeTablePageSize)
 	if err != nil || len(rows.Items) == 0 {
 		return nil, translateDBError(err)
 	}

@@ -113,7 +113,7 @@ func (l *removalLease) UnmarshalJSON(b []byte) error {
 }
 
 func (s *Service) openRemovals(ctx context.Context) (err error) {
-	if s.o.Records.DB != nil {
+	if s.o.Records.Store != nil {
 		kind := records.Kind{Name: "admin removal", Plural: "administrator removals", Total: 1, Resource: "console/users"}
 		s.removals, err = records.Open(ctx, s.o.Records, kind, records.Hooks[removalLease]{})
 	}

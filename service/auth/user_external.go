@@ -152,10 +152,10 @@ func (s *Service) storeExternalUser(ctx context.Context, name string, o external
 	return err
 }
 
-// withQuorumTimeout limits the wait for a write that is optional for a login. If Options.Current is
-// nil, the write needs no quorum and gets no timeout.
+// withQuorumTimeout limits the wait for a write that is optional for a login. If the store has no
+// barrier, the write needs no quorum and gets no timeout.
 func (s *Service) withQuorumTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	if s.o.Current == nil {
+	if !s.o.Store.HasBarrier() {
 		return context.WithCancel(ctx)
 	}
 	return context.WithTimeout(ctx, catchUpTimeout)

@@ -59,7 +59,7 @@ func (s *Service) removeOrphanedRoles(ctx context.Context, name string) error {
 	if hasExternalPrefix(name) {
 		return nil
 	}
-	rows, err := s.o.Store.Roles(ctx, persistence.Match{Text: name}, persistence.Match{}, 1, wholeTablePageSize)
+	rows, err := s.o.Store.DB.Roles(ctx, persistence.Match{Text: name}, persistence.Match{}, 1, wholeTablePageSize)
 	if err != nil {
 		return translateDBError(err)
 	}

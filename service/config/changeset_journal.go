@@ -22,6 +22,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence/seal"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/peers"
+	"github.com/pharos-registry/pharos/service/base/store"
 )
 
 const (
@@ -34,11 +35,9 @@ const (
 
 // Journal holds the options of an [Applier], which stores change sets until they are complete.
 type Journal struct {
-	DB      *persistence.DB // always the embedded database, even if an external database is used
-	Write   Writer
-	Current func(context.Context) error // read barrier, as in Options.Current; may be nil
-	Keys    *seal.Keyring               // encrypts sets at rest, because they contain config content
-	Peers   *peers.Nodes                // used to ask whether a peer is applying a set; may be nil
+	Store *store.Store  // always the embedded database, even if an external database is used
+	Keys  *seal.Keyring // encrypts sets at rest, because they contain config content
+	Peers *peers.Nodes  // used to ask whether a peer is applying a set; may be nil
 }
 
 // Applier is the write-ahead journal of a Service's change sets.
@@ -70,11 +69,11 @@ func (e *journalEntry) isFinished() bool { return e != nil && e.removedAt.Load()
 // that a write delayed on a paused node cannot follow an undo of the whole set. It returns ctx
 // unchanged if no other node could finish the set.
 func (a *Applier) withFence(ctx context.Context, e *journalEntry) context.Context {
-	if e == nil || a.j.Current == nil { // no other node could finish the set
+	if e == nil || !a.j.Store.HasBarrier() { // no other node could finish the set
 		return ctx
 	}
 	return persistence.WithFence(ctx, &persistence.Fence{Kind: e.kind, Key: e.key, Revision: e.revision, Check: func(ctx context.Context) error {
-		if err := a.catchUp(ctx); err != nil {
+		if err := a.j.Store.Current(ctx); err != nil {
 			return err
 		}
 		if e.isFinished() {
@@ -84,15 +83,15 @@ func (a *Applier) withFence(ctx context.Context, e *journalEntry) context.Contex
 	}})
 }
 
-// NewApplier creates the journal of s, and starts observing the commits of j.DB.
+// NewApplier creates the journal of s, and starts observing the commits of j.Store.
 func NewApplier(s *Service, j Journal) *Applier {
 	a := &Applier{s: s, j: j, legacyReaders: map[string]Reader{}}
 	s.journal = a
 	a.legacyReaders["changeset"] = a.readChangeSet
 	a.pending.Store(true)
 	a.lastErrors.Store(&map[string]error{})
-	j.DB.ObserveRestore(func() { a.pending.Store(true) })
-	j.DB.Observe(func(op persistence.Op, res persistence.Result) {
+	j.Store.DB.ObserveRestore(func() { a.pending.Store(true) })
+	j.Store.DB.Observe(func(op persistence.Op, res persistence.Result) {
 		if put, ok := op.(persistence.PutDocument); ok && (put.Kind == journalKind || a.legacyReaders[put.Kind] != nil) {
 			// An empty body removes the set from the journal, and res.ID is the revision of that removal.
 			if e, ok := a.inProgress.Load(put.Key); ok && put.Body == "" && put.Kind == journalKind {
@@ -119,17 +118,10 @@ func (a *Applier) isApplying(key string) bool {
 	return ok
 }
 
-func (a *Applier) catchUp(ctx context.Context) error {
-	if a.j.Current == nil {
-		return nil
-	}
-	return a.j.Current(ctx)
-}
-
 // putDocument writes a journal document and returns its new revision. replaces is the expected current
 // revision, or 0 for a new set. An empty body removes the set from the journal.
 func (a *Applier) putDocument(ctx context.Context, kind, key string, replaces int64, body string) (int64, error) {
-	res, err := a.j.Write(ctx, persistence.PutDocument{
+	res, err := a.j.Store.Write(ctx, persistence.PutDocument{
 		Rows: maxJournalRows,
 		Kind: kind, Key: key, Revision: replaces, Modified: time.Now().UnixMilli(), Body: body,
 	})
@@ -139,7 +131,7 @@ func (a *Applier) putDocument(ctx context.Context, kind, key string, replaces in
 // readDocument returns the journal document of a set. Its Body is empty if the set is not in the
 // journal.
 func (a *Applier) readDocument(ctx context.Context, kind, key string) (persistence.Document, error) {
-	all, err := a.j.DB.DocumentHistory(ctx, kind, key)
+	all, err := a.j.Store.DB.DocumentHistory(ctx, kind, key)
 	if len(all) == 0 {
 		return persistence.Document{}, service.Stored(err)
 	}
@@ -252,7 +244,7 @@ func (a *Applier) Run(ctx context.Context) error {
 		}
 		failed := map[string]error{}
 		for _, kind := range append(slices.Collect(maps.Keys(a.legacyReaders)), journalKind) {
-			open, err := a.j.DB.Documents(ctx, kind)
+			open, err := a.j.Store.DB.Documents(ctx, kind)
 			all = errors.Join(all, err)
 			if err != nil || len(open) > 0 {
 				a.pending.Store(true)
@@ -274,7 +266,7 @@ func (a *Applier) Run(ctx context.Context) error {
 func (a *Applier) resumeEntry(ctx context.Context, d *persistence.Document) error {
 	const followerDelay = 30 * time.Second
 	age := time.Since(time.UnixMilli(d.Modified)).Abs()
-	if a.j.DB.Standing().IsInherited(d) { // the set belongs to another server, which holds the recovery copy
+	if a.j.Store.DB.Standing().IsInherited(d) { // the set belongs to another server, which holds the recovery copy
 		return nil
 	}
 	legacy := d.Kind != journalKind
@@ -291,7 +283,7 @@ func (a *Applier) resumeEntry(ctx context.Context, d *persistence.Document) erro
 		return nil
 	}
 	defer a.inProgress.CompareAndDelete(e.key, e)
-	if err := a.catchUp(ctx); err != nil { // a new leader may not have applied the set's removal yet
+	if err := a.j.Store.Current(ctx); err != nil { // a new leader may not have applied the set's removal yet
 		return err
 	}
 	if now, err := a.readDocument(ctx, d.Kind, d.Key); err != nil || now.Revision != d.Revision {

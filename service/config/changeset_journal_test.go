@@ -14,6 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/seal"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/servicetest"
 )
@@ -34,9 +35,9 @@ func newJournalFixture(t *testing.T) *journalFixture {
 	t.Cleanup(func() { servicetest.Must(t, db.Close()) })
 	keys, err := seal.NewKeyring([]seal.Key{seal.KeyOf(make([]byte, 32))}, false)
 	servicetest.Must(t, err)
-	node := func(write config.Writer) (*config.Service, *config.Applier) {
-		s := config.New(config.Options{DB: db, Write: write, Log: slog.New(slog.DiscardHandler), MaxContent: 100})
-		return s, config.NewApplier(s, config.Journal{DB: db, Write: write, Keys: keys})
+	node := func(write storetest.Commit) (*config.Service, *config.Applier) {
+		s := config.New(config.Options{Store: storetest.New(db, write), Log: slog.New(slog.DiscardHandler), MaxContent: 100})
+		return s, config.NewApplier(s, config.Journal{Store: storetest.New(db, write), Keys: keys})
 	}
 	j := &journalFixture{db: db}
 	j.failing, j.failingApplier = node(func(ctx context.Context, op persistence.Op) (persistence.Result, error) {

@@ -27,7 +27,7 @@ func (s *Service) Unlocked(ctx context.Context, tenant, lock string) error {
 	if s.journal == nil {
 		return nil
 	}
-	if err := s.journal.catchUp(ctx); err != nil {
+	if err := s.journal.j.Store.Current(ctx); err != nil {
 		return service.Stored(err)
 	}
 	return s.journal.checkUnlocked(ctx, tenant, []string{lock})
@@ -38,7 +38,7 @@ func (a *Applier) checkUnlocked(ctx context.Context, tenant string, locks []stri
 	if len(locks) == 0 {
 		return nil
 	}
-	open, err := a.j.DB.Documents(ctx, journalKind)
+	open, err := a.j.Store.DB.Documents(ctx, journalKind)
 	if err != nil {
 		return service.Stored(err)
 	}
@@ -120,7 +120,7 @@ type UnfinishedSet struct {
 
 // Unfinished returns the oldest change set in the journal for each namespace ID.
 func (a *Applier) Unfinished(ctx context.Context) (map[string]UnfinishedSet, error) {
-	open, err := a.j.DB.Documents(ctx, journalKind)
+	open, err := a.j.Store.DB.Documents(ctx, journalKind)
 	oldest := map[string]UnfinishedSet{}
 	for i := range open {
 		tenant, _, _ := strings.Cut(open[i].Key, "\n")

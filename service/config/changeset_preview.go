@@ -9,10 +9,7 @@ import (
 
 // CatchUp waits until this node has applied every config write that was acknowledged before the call.
 func (s *Service) CatchUp(ctx context.Context) error {
-	if s.o.Current == nil {
-		return nil
-	}
-	return service.Stored(s.o.Current(ctx))
+	return service.Stored(s.o.Store.Current(ctx))
 }
 
 // Project simulates a write to config k, whose item is it, without changing the cache. It returns

@@ -139,7 +139,7 @@ func (a *Applier) checkRequest(ctx context.Context, c *ChangeSet, authorize Perm
 		}
 		seen[k] = true
 	}
-	err := cmp.Or(a.catchUp(ctx), a.s.checkNamespaceInUse(ctx, c.Tenant))
+	err := cmp.Or(a.j.Store.Current(ctx), a.s.checkNamespaceInUse(ctx, c.Tenant))
 	if errors.Is(err, ErrNoNamespace) {
 		return service.Errorf(service.NamespaceMissing, "namespace %s does not exist; create it first", c.Tenant).Because("namespace_missing")
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
 
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/mariadb"
 )
@@ -47,7 +48,7 @@ func testPromotions(t *testing.T, db *persistence.DB, step time.Duration) {
 	t.Helper()
 	at := time.Now()
 	s := newServiceOn(t, db, func(o *config.Options) {
-		o.Write = func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+		o.Store = storetest.New(o.Store.DB, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 			at = at.Add(step)
 			switch x := op.(type) {
 			case persistence.PublishConfig:
@@ -58,7 +59,7 @@ func testPromotions(t *testing.T, db *persistence.DB, step time.Duration) {
 				op = x
 			}
 			return db.Apply(ctx, op)
-		}
+		})
 	})
 	n := 0
 	for script, outdated := range promotionCases() {

@@ -26,10 +26,8 @@ func (s *Service) IncreaseRollout(ctx context.Context, w Increase) (*Published, 
 	if err != nil {
 		return nil, err
 	}
-	if s.o.Current != nil {
-		if err := s.o.Current(ctx); err != nil {
-			return nil, service.Stored(err)
-		}
+	if err := s.o.Store.Current(ctx); err != nil {
+		return nil, service.Stored(err)
 	}
 	g, err := s.Gray(ctx, w.Key, persistence.BetaName)
 	switch {

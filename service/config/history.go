@@ -185,8 +185,8 @@ func (s *Service) cleanUpLegacyData(ctx context.Context) bool {
 }
 
 func (s *Service) purgeHistory(ctx context.Context, cleaner *persistence.HistoryCleaner) error {
-	if s.o.Pruning != nil {
-		if err := s.o.Pruning(ctx); err != nil {
+	if e := s.o.Embedded; e != nil {
+		if err := e.DB.RecordRetention(ctx, e.Write, persistence.Retention{Days: s.o.RetentionDays, Keep: s.o.HistoryKeep}); err != nil {
 			return err
 		}
 	}

@@ -148,10 +148,8 @@ func (s *Service) Clone(ctx context.Context, tenant string, chosen []Chosen, pol
 	if err := s.checkNamespaceExists(ctx, tenant); err != nil {
 		return nil, err
 	}
-	if s.o.Current != nil { // another node may have just published a source
-		if err := s.o.Current(ctx); err != nil {
-			return nil, service.Stored(err)
-		}
+	if err := s.o.Store.Current(ctx); err != nil { // another node may have just published a source
+		return nil, service.Stored(err)
 	}
 	ids := make([]int64, len(chosen))
 	byID := map[int64]Chosen{}
@@ -211,7 +209,7 @@ func (s *Service) checkNamespaceExists(ctx context.Context, tenant string) error
 		return nil
 	}
 	t, err := s.db.Tenant(ctx, tenant)
-	if err == nil && t == nil && s.o.Current != nil && s.o.Current(ctx) == nil { // another node may have just created it
+	if err == nil && t == nil && s.o.Store.HasBarrier() && s.o.Store.Current(ctx) == nil { // another node may have just created it
 		t, err = s.db.Tenant(ctx, tenant)
 	}
 	if err == nil && t == nil {

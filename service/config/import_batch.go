@@ -25,10 +25,8 @@ func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, opt
 	if err := s.o.checkGate(ctx, keys...); err != nil {
 		return nil, err
 	}
-	if s.o.Current != nil { // another node may have just published one of the configs
-		if err := s.o.Current(ctx); err != nil {
-			return nil, service.Stored(err)
-		}
+	if err := s.o.Store.Current(ctx); err != nil { // another node may have just published one of the configs
+		return nil, service.Stored(err)
 	}
 	m := &batchPublisher{policy: opts.Policy, set: s.NewSet(name, "", opts.By)}
 	m.set.Halts, m.set.Anyway = true, true

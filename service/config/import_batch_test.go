@@ -11,6 +11,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/servicetest"
 )
@@ -19,17 +20,18 @@ func TestOverwriteNamesAConfigThatChangedMeanwhile(t *testing.T) {
 	edited := config.Key{Group: "g", DataID: "b"}
 	var edit sync.Once
 	s := newService(t, func(o *config.Options) {
-		o.Write = func(ctx context.Context, op persistence.Op) (_ persistence.Result, err error) {
+		db := o.Store.DB
+		o.Store = storetest.New(db, func(ctx context.Context, op persistence.Op) (_ persistence.Result, err error) {
 			if p, ok := op.(persistence.PublishConfig); ok && p.ConfigKey == edited && p.Content == "new" {
 				edit.Do(func() {
-					_, err = o.DB.Apply(ctx, persistence.PublishConfig{ConfigKey: edited, Writer: p.Writer, Content: "edit", MD5: config.Digest("edit")})
+					_, err = db.Apply(ctx, persistence.PublishConfig{ConfigKey: edited, Writer: p.Writer, Content: "edit", MD5: config.Digest("edit")})
 				})
 				if err != nil {
 					t.Error(err)
 				}
 			}
-			return o.DB.Apply(ctx, op)
-		}
+			return db.Apply(ctx, op)
+		})
 	})
 	publish(t, s, config.Publish{Key: edited, Content: "old"})
 	got, err := importArchive(t.Context(), s, archive(t, entry{"g/a", "new"}, entry{"g/b", "new"}, entry{"g/c", "new"}), config.Overwrite, allowAll)

@@ -17,14 +17,15 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 	"github.com/pharos-registry/pharos/service/config"
 )
 
 // discardWrites is an option for tests that exercise only archive parsing.
 func discardWrites(o *config.Options) {
-	o.Write = func(context.Context, persistence.Op) (persistence.Result, error) {
+	o.Store = storetest.New(o.Store.DB, func(context.Context, persistence.Op) (persistence.Result, error) {
 		return persistence.Result{Time: time.Now()}, nil
-	}
+	})
 }
 
 // TestListAndExportBeyondMaxPageSize uses more configs than fit in one search page. The configs

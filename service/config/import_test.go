@@ -17,6 +17,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 	"github.com/pharos-registry/pharos/service/config"
 )
 
@@ -363,9 +364,9 @@ func FuzzImport(f *testing.F) {
 	f.Add([]byte("PK\x05\x06"))
 	s := newService(f, func(o *config.Options) {
 		// What is read is what counts here; nothing is written.
-		o.Write = func(context.Context, persistence.Op) (persistence.Result, error) {
+		o.Store = storetest.New(o.Store.DB, func(context.Context, persistence.Op) (persistence.Result, error) {
 			return persistence.Result{Time: time.Unix(0, 0)}, nil
-		}
+		})
 	})
 	f.Fuzz(func(t *testing.T, file []byte) {
 		out, err := importArchive(context.Background(), s, file, config.Overwrite, func(k config.Key) error { return config.CheckKey(k) })

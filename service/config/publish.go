@@ -119,10 +119,10 @@ func (s *Service) publishMain(ctx context.Context, p Publish, insertOnly bool) e
 }
 
 // write checks op against the approval gate, and then adds it to the plan of ctx or commits it. All of the
-// service's writes use it, and nothing else may call Options.Write.
+// service's changes use it.
 func (s *Service) write(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 	if isMaintenance(op) {
-		return s.o.Write(ctx, op)
+		return s.o.Store.Write(ctx, op)
 	}
 	if err := s.checkOp(ctx, op); err != nil {
 		return persistence.Result{}, err
@@ -130,7 +130,7 @@ func (s *Service) write(ctx context.Context, op persistence.Op) (persistence.Res
 	if recorder := service.PlanOf(ctx).Configs(); recorder != nil {
 		return persistence.Result{}, recorder.Record(ctx, op)
 	}
-	return s.o.Write(ctx, op)
+	return s.o.Store.Write(ctx, op)
 }
 
 func (s *Service) countPublish(ctx context.Context) {

@@ -176,10 +176,8 @@ func (s *Service) RemoveExpecting(ctx context.Context, k Key, expect string, aut
 // If the server stops between the two writes, both versions have the same content, and the canary
 // version can be removed later.
 func (s *Service) Promote(ctx context.Context, k Key, name, canaryMD5, expect string, author Author) (*Published, error) {
-	if s.o.Current != nil {
-		if err := s.o.Current(ctx); err != nil {
-			return nil, service.Stored(err)
-		}
+	if err := s.o.Store.Current(ctx); err != nil {
+		return nil, service.Stored(err)
 	}
 	g, err := s.Gray(ctx, k, name)
 	switch {

@@ -14,9 +14,11 @@ func Approved(ctx context.Context) context.Context {
 	return context.WithValue(ctx, approvedKey{}, true)
 }
 
-// GatedWriter returns the writer of s, which enforces the approval gate. It is for other services
-// that build config ops themselves.
-func GatedWriter(s *Service) Writer { return s.write }
+// WriteGated writes op through s, which enforces the approval gate. It is for other services that build
+// config ops themselves.
+func WriteGated(ctx context.Context, s *Service, op persistence.Op) (persistence.Result, error) {
+	return s.write(ctx, op)
+}
 
 // checkGate returns an error if changing any of the configs requires an approval that ctx lacks. A
 // dry run needs no approval. An operation on several configs checks all of them first, so that a

@@ -13,25 +13,18 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 )
 
-// Writer commits one op, either directly to the database or through the Raft log. In a server,
-// it is writePath.write in package cmd/node, which lists all steps of a publish.
-type Writer func(ctx context.Context, op persistence.Op) (persistence.Result, error)
-
 // Options configures a Service. settings.Config documents the corresponding settings.
 type Options struct {
-	DB    *persistence.DB
-	Write Writer // only Service.write may call it
+	Store *store.Store // only Service.write may use it to change a config
 	Log   *slog.Logger
 	// Leads reports whether this node is the leader, which cleans up the history and recounts
 	// usage. If it is nil, this node always leads.
 	Leads   func() bool
 	Elected func() <-chan struct{} // signals that leadership may have changed
-	// Current is a read barrier: it waits until the local database includes the writes made on
-	// other nodes. It is nil if no wait is ever needed.
-	Current func(context.Context) error
 
 	// Gate is the approval gate. It may reject any config change whose context is not Approved. If
 	// it is nil, all changes pass.
@@ -63,8 +56,11 @@ type Options struct {
 	SearchThreads int           // maximum concurrent content searches
 	SearchWait    time.Duration // timeout of a content search
 
-	Identity func(context.Context) (string, error) // returns the ID of DB; may be nil
-	Pruning  func(context.Context) error           // called before each history cleanup; may be nil
+	Identity func(context.Context) (string, error) // returns the ID of Store; may be nil
+
+	// Embedded stores the retention policy before each history cleanup, because point-in-time restore needs
+	// to know the policy. It may be nil.
+	Embedded *store.Store
 
 	// HistoryStart returns where the history of a namespace begins; see WithFullHistory. It may be nil.
 	HistoryStart func(tenant string) persistence.HistoryStart
@@ -112,13 +108,13 @@ func (s *Service) Asked() Asked {
 	return Asked{Reads: s.reads.Load(), Publishes: s.publishes.Load(), Fuzzy: s.fuzzySearches.Load()}
 }
 
-// New returns a Service that follows the changes of o.DB. Call Load to fill its cache.
+// New returns a Service that follows the changes of o.Store. Call Load to fill its cache.
 func New(o Options) *Service {
 	if o.Leads == nil {
 		o.Leads, o.Elected = func() bool { return true }, func() <-chan struct{} { return nil }
 	}
-	s := &Service{o: o, db: o.DB, cache: NewCache(), loads: loadState{requested: make(service.Signal, 1)}, finishers: map[string]Finisher{}}
-	s.contents = newContentCache(o.DB, cmp.Or(o.Cache, defaultCacheSize))
+	s := &Service{o: o, db: o.Store.DB, cache: NewCache(), loads: loadState{requested: make(service.Signal, 1)}, finishers: map[string]Finisher{}}
+	s.contents = newContentCache(o.Store.DB, cmp.Or(o.Cache, defaultCacheSize))
 	s.cache.onReplace = s.contents.evictReplaced
 	s.irregular.keys = map[Key]bool{}
 	s.cache.OnChange(s.recordName)
@@ -129,7 +125,7 @@ func New(o Options) *Service {
 	s.bulkWrites = semaphore.NewWeighted(maxExternalWrites)
 	s.archiveMemory = semaphore.NewWeighted(archiveMemoryBudget)
 	s.searchLimiter = newSearchLimiter(o.SearchThreads, o.SearchQueue, o.SearchWait)
-	o.DB.Watch(s.handleEvent)
+	o.Store.DB.Watch(s.handleEvent)
 	return s
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/config"
 )
 
@@ -33,7 +34,7 @@ func newService(tb testing.TB, change ...func(*config.Options)) *config.Service 
 func newServiceOn(tb testing.TB, db *persistence.DB, change ...func(*config.Options)) *config.Service {
 	tb.Helper()
 	o := config.Options{
-		DB: db, Write: db.Apply, Log: slog.New(slog.DiscardHandler),
+		Store: store.Plain(db), Log: slog.New(slog.DiscardHandler),
 		MaxContent: 10 << 20, MaxGray: 10, CountUsage: true, Recount: time.Hour, RetentionDays: 30,
 		Quotas:  persistence.Quotas{Cluster: 100_000, Group: 200, Tenant: 200, Percent: 100},
 		MaxSize: 102_400, MaxAggrCount: 10_000, MaxAggrSize: 1024,

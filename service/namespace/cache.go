@@ -35,13 +35,13 @@ func (s *Service) Keep(db *persistence.DB, configCount func(id string) (n int64,
 // tenants returns the rows of all namespaces. The caller must not modify them.
 func (s *Service) tenants(ctx context.Context) ([]persistence.Tenant, error) {
 	if s.cache == nil {
-		return s.store.Tenants(ctx)
+		return s.store.DB.Tenants(ctx)
 	}
 	r := s.cache.entry.Load() // load before querying, so that a stale result goes to a discarded entry
 	if all := r.tenants.Load(); all != nil {
 		return *all, nil
 	}
-	all, err := s.store.Tenants(ctx)
+	all, err := s.store.DB.Tenants(ctx)
 	if err == nil {
 		r.tenants.Store(&all)
 	}
@@ -55,7 +55,7 @@ func (s *Service) countConfigs(ctx context.Context, id string) (int64, error) {
 			return n, nil
 		}
 	}
-	return s.store.CountOf(ctx, id)
+	return s.store.DB.CountOf(ctx, id)
 }
 
 // configCounter returns a function that yields the config count of any namespace. It runs at most
@@ -69,6 +69,6 @@ func (s *Service) configCounter(ctx context.Context) (func(id string) int64, err
 			}, nil
 		}
 	}
-	all, err := s.store.CountByTenant(ctx)
+	all, err := s.store.DB.CountByTenant(ctx)
 	return func(id string) int64 { return all[id] }, err
 }

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/servicetest"
@@ -22,7 +23,7 @@ func TestCachedListMatchesDatabase(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, r, ctx := servicetest.New(t, 1), rand.New(rand.NewPCG(6, 1)), t.Context()
-		n, cached := c.Nodes[0], namespace.New(c.DB, c.DB.Apply, nil, func(string) int { return 0 })
+		n, cached := c.Nodes[0], namespace.New(store.Plain(c.DB), func(string) int { return 0 })
 		cached.Keep(c.DB, n.Config.CountOf)
 		compare := func() {
 			got, err := cached.List(ctx)

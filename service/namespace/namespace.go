@@ -9,6 +9,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store"
 )
 
 // Namespace types, as defined by the Nacos 2.x API.
@@ -33,23 +34,9 @@ type Namespace struct {
 	Type    int
 }
 
-// Store is the subset of the database that the service reads.
-type Store interface {
-	Tenants(ctx context.Context) ([]persistence.Tenant, error)
-	Tenant(ctx context.Context, id string) (*persistence.Tenant, error)
-	CountOf(ctx context.Context, tenant string) (int64, error)
-	CountByTenant(ctx context.Context) (map[string]int64, error)
-	Policies(ctx context.Context) ([]persistence.Policy, error)
-}
-
-// Writer commits an op, either directly or through the Raft log.
-type Writer func(ctx context.Context, op persistence.Op) (persistence.Result, error)
-
 // Service creates, lists, updates and deletes namespaces.
 type Service struct {
-	store         Store
-	write         Writer
-	waitCurrent   func(context.Context) error
+	store         *store.Store
 	countServices func(id string) int
 	beforeRemoval func(ctx context.Context, id string) error
 	cache         *cache // nil unless Keep was called
@@ -58,10 +45,9 @@ type Service struct {
 	lastDeleted func(id string) time.Time
 }
 
-// New returns a Service. waitCurrent waits until writes from other nodes are visible in store, and
-// may be nil if they always are. countServices returns the number of services in a namespace.
-func New(store Store, write Writer, waitCurrent func(context.Context) error, countServices func(id string) int) *Service {
-	return &Service{store: store, write: write, waitCurrent: waitCurrent, countServices: countServices}
+// New returns a Service. countServices returns the number of services in a namespace.
+func New(rows *store.Store, countServices func(id string) int) *Service {
+	return &Service{store: rows, countServices: countServices}
 }
 
 // List returns the public namespace, followed by the others in database order.
@@ -108,7 +94,7 @@ func publicNamespace(configs int64) Namespace {
 // "public" is not an alias for that namespace.
 func (s *Service) Get(ctx context.Context, id string) (Namespace, error) {
 	n, err := s.get(ctx, id)
-	if service.Is(err, service.NamespaceMissing) && s.waitCurrent != nil && s.waitCurrent(ctx) == nil { // another node may have just created it
+	if service.Is(err, service.NamespaceMissing) && s.store.HasBarrier() && s.store.Current(ctx) == nil { // another node may have just created it
 		return s.get(ctx, id)
 	}
 	return n, err
@@ -123,7 +109,7 @@ func (s *Service) get(ctx context.Context, id string) (Namespace, error) {
 	if trimmed == "" {
 		return publicNamespace(configs), nil
 	}
-	r, err := s.store.Tenant(ctx, trimmed)
+	r, err := s.store.DB.Tenant(ctx, trimmed)
 	switch {
 	case err != nil:
 		return Namespace{}, storageError(err)
@@ -179,7 +165,7 @@ func (s *Service) create(ctx context.Context, id, name string, desc *string, inh
 			return err
 		}
 	}
-	_, err := s.write(ctx, op)
+	_, err := s.store.Write(ctx, op)
 	if errors.Is(err, persistence.ErrExists) {
 		return service.Errorf(service.NamespaceInvalid, "the namespaceId is existed, namespaceId: %s", id).Because("exists", "name", id).At("namespaceId")
 	}
@@ -192,7 +178,7 @@ func (s *Service) Update(ctx context.Context, id, name string, desc *string) err
 	if err := checkName(name); err != nil {
 		return err
 	}
-	_, err := s.write(ctx, persistence.UpdateTenant{ID: id, Name: name, Desc: desc, Time: time.Now()})
+	_, err := s.store.Write(ctx, persistence.UpdateTenant{ID: id, Name: name, Desc: desc, Time: time.Now()})
 	return storageError(err)
 }
 
@@ -207,7 +193,7 @@ func (s *Service) Remove(ctx context.Context, id string) error {
 	if err := s.prepareRemoval(ctx, id); err != nil {
 		return err
 	}
-	_, err := s.write(ctx, persistence.RemoveTenant{ID: id})
+	_, err := s.store.Write(ctx, persistence.RemoveTenant{ID: id})
 	return storageError(err)
 }
 
@@ -215,10 +201,8 @@ func (s *Service) Remove(ctx context.Context, id string) error {
 // tombstone. It does nothing for a missing namespace or the public namespace, and only checks
 // emptiness for a custom namespace with the ID "public".
 func (s *Service) prepareRemoval(ctx context.Context, id string) error {
-	if s.waitCurrent != nil {
-		if err := s.waitCurrent(ctx); err != nil {
-			return storageError(err)
-		}
+	if err := s.store.Current(ctx); err != nil {
+		return storageError(err)
 	}
 	n, err := s.get(ctx, id)
 	switch {
@@ -227,7 +211,7 @@ func (s *Service) prepareRemoval(ctx context.Context, id string) error {
 	case err != nil:
 		return err
 	}
-	if n.Configs, err = s.store.CountOf(ctx, n.ID); err != nil { // the cached count omits unreadable configs
+	if n.Configs, err = s.store.DB.CountOf(ctx, n.ID); err != nil { // the cached count omits unreadable configs
 		return storageError(err)
 	}
 	if services := s.countServices(n.ID); n.Configs > 0 || services > 0 {

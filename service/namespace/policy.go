@@ -41,7 +41,7 @@ func Colors() []string {
 
 // Policies returns all stored policies, keyed by namespace ID.
 func (s *Service) Policies(ctx context.Context) (map[string]Policy, error) {
-	rows, err := s.store.Policies(ctx)
+	rows, err := s.store.DB.Policies(ctx)
 	if err != nil {
 		return nil, storageError(err)
 	}
@@ -64,10 +64,8 @@ type PolicyUpdate struct {
 
 // UpdatePolicy changes the given fields of a namespace's policy.
 func (s *Service) UpdatePolicy(ctx context.Context, id string, u PolicyUpdate) error {
-	if s.waitCurrent != nil { // another node may have just changed the policy
-		if err := s.waitCurrent(ctx); err != nil {
-			return storageError(err)
-		}
+	if err := s.store.Current(ctx); err != nil { // another node may have just changed the policy
+		return storageError(err)
 	}
 	all, err := s.Policies(ctx)
 	if err != nil {
@@ -104,7 +102,7 @@ func (s *Service) SetPolicy(ctx context.Context, id string, p Policy) error {
 		}
 		op.Policy = string(b)
 	}
-	_, err := s.write(ctx, op)
+	_, err := s.store.Write(ctx, op)
 	switch {
 	case errors.Is(err, persistence.ErrTooMany):
 		return service.Errorf(service.TooLarge, "the limit on namespace policies has been reached; clear the policy of another namespace first").

@@ -171,9 +171,6 @@ func (t *Tombstones) mayHaveHistory(ctx context.Context, id string) bool {
 }
 
 func (t *Tombstones) waitCurrent(ctx context.Context) error {
-	if t.o.Store.Current == nil {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
 	return t.o.Store.Current(ctx)

@@ -12,20 +12,31 @@ import (
 
 // durableWriter is the only way in which the parts of a Service write the naming tables.
 type durableWriter struct {
-	commit      Writer                          // nil without persistent storage
-	readBarrier func(ctx context.Context) error // Options.Current
+	// store is Options.Store, or nil without persistent storage. The interface keeps the parts from reading the database.
+	store interface {
+		Write(context.Context, persistence.Op) (persistence.Result, error)
+		Current(context.Context) error
+	}
+}
+
+// readBarrier waits until this node has applied every acknowledged durable write.
+func (w durableWriter) readBarrier(ctx context.Context) error {
+	if w.store == nil {
+		return nil
+	}
+	return w.store.Current(ctx)
 }
 
 // write commits a durable write. It returns rejections and service errors unchanged, and wraps any
 // other failure in a generic message for the client. In a dry run, it diverts op.
 func (w durableWriter) write(ctx context.Context, op persistence.Op) error {
-	if w.commit == nil {
+	if w.store == nil {
 		return service.Errorf(service.Unavailable, "this server has no persistent storage")
 	}
 	if plan := service.PlanOf(ctx); plan.IsDryRun() {
 		return divert(plan, op)
 	}
-	_, err := w.commit(ctx, op)
+	_, err := w.store.Write(ctx, op)
 	if _, rejected := errors.AsType[persistence.Refusal](err); err == nil || rejected {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -16,7 +17,7 @@ func TestReloadAfterASnapshot(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = db.Close() })
-		s, err := naming.New(naming.Options{DB: db, Expire: true})
+		s, err := naming.New(naming.Options{Store: store.Plain(db), Expire: true})
 		if err != nil {
 			t.Fatal(err)
 		}

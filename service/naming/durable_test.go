@@ -14,6 +14,8 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/test/support/faketime"
 )
@@ -44,13 +46,13 @@ func rowKeyOf(name string) persistence.ServiceKey {
 func TestFailedDurableWriteChangesNothing(t *testing.T) {
 	db, ctx, k := openDB(t), t.Context(), keyOf("p")
 	stored := func(ip string) *naming.Registration { return reg("p", ip, 80, persistent) }
-	setup := startWith(t, naming.Options{DB: db})
+	setup := startWith(t, naming.Options{Store: store.Plain(db)})
 	register(t, setup, stored("10.0.0.1"))
 	mustSucceed(t, setup.CreateService(ctx, &naming.Spec{Key: keyOf("empty")}))
-	noCommit := startWith(t, naming.Options{DB: db, Write: func(context.Context, persistence.Op) (persistence.Result, error) {
+	noCommit := startWith(t, naming.Options{Store: storetest.New(db, func(context.Context, persistence.Op) (persistence.Result, error) {
 		return persistence.Result{}, errStorageDown
-	}})
-	noBarrier := startWith(t, naming.Options{DB: db, Current: func(context.Context) error { return errStorageDown }})
+	})})
+	noBarrier := startWith(t, naming.Options{Store: store.Plain(db).WithBarrier(func(context.Context) error { return errStorageDown })})
 	both := []*naming.Service{noCommit, noBarrier}
 	patch := func(ip string) func(*naming.Service) error {
 		return func(s *naming.Service) error {
@@ -112,11 +114,11 @@ func TestFailedDurableWriteChangesNothing(t *testing.T) {
 // If another node creates the service just before this node's commit, its settings are preserved.
 func TestCreateServiceConflict(t *testing.T) {
 	db := openDB(t)
-	other := startWith(t, naming.Options{DB: db})
-	s := startWith(t, naming.Options{DB: db, Write: func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+	other := startWith(t, naming.Options{Store: store.Plain(db)})
+	s := startWith(t, naming.Options{Store: storetest.New(db, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 		mustSucceed(t, other.CreateService(ctx, &naming.Spec{Key: keyOf("s"), Threshold: 0.5}))
 		return db.Apply(ctx, op)
-	}})
+	})})
 	wantCode(t, s.CreateService(t.Context(), &naming.Spec{Key: keyOf("s")}), service.ServiceExists, "specified service DEFAULT_GROUP@@s already exists!")
 	assertEqual(t, s.View(keyOf("s")).Threshold(), float32(0.5))
 }
@@ -135,7 +137,7 @@ func TestStartupWithCorruptRows(t *testing.T) {
 		mustSucceed(t, err)
 	}
 	var log bytes.Buffer
-	s := startWith(t, naming.Options{DB: db, Log: slog.New(slog.NewTextHandler(&log, nil))})
+	s := startWith(t, naming.Options{Store: store.Plain(db), Log: slog.New(slog.NewTextHandler(&log, nil))})
 	assertEqual(t, hosts(t, s, "p"), []host{{"10.0.0.1", 80, 7, true, true, "c1", "", map[string]string{}}})
 	v := s.View(keyOf("p"))
 	c, _ := v.Meta.Cluster("c1")
@@ -150,14 +152,14 @@ func TestStartupWithCorruptRows(t *testing.T) {
 // An unreadable database must not be mistaken for an empty one.
 func TestUnreadableDatabase(t *testing.T) {
 	db := openDB(t)
-	s := startWith(t, naming.Options{DB: db})
+	s := startWith(t, naming.Options{Store: store.Plain(db)})
 	register(t, s, reg("p", "10.0.0.1", 80, persistent))
 	mustSucceed(t, db.Close())
 	if err := s.Reload(t.Context()); err == nil {
 		t.Error("Reload succeeded")
 	}
 	assertEqual(t, ips(hosts(t, s, "p")), []string{"10.0.0.1"})
-	if _, err := naming.New(naming.Options{DB: db}); err == nil {
+	if _, err := naming.New(naming.Options{Store: store.Plain(db)}); err == nil {
 		t.Error("New succeeded")
 	}
 }
@@ -165,7 +167,7 @@ func TestUnreadableDatabase(t *testing.T) {
 func TestReloadPrunesClusterSettings(t *testing.T) {
 	source, db := openDB(t), openDB(t)
 	configure := func(db *persistence.DB, clusters ...string) *naming.Service {
-		s := startWith(t, naming.Options{DB: db})
+		s := startWith(t, naming.Options{Store: store.Plain(db)})
 		mustSucceed(t, s.CreateService(t.Context(), &naming.Spec{Key: keyOf("s")}))
 		for _, name := range clusters {
 			mustSucceed(t, s.UpdateCluster(t.Context(), &naming.ClusterSpec{Key: keyOf("s"), Cluster: name, Checker: `{"type":"NONE"}`}))
@@ -193,14 +195,13 @@ func TestCleanupIsRetried(t *testing.T) {
 				db := openDB(t)
 				var blocked atomic.Bool
 				s := startWith(t, naming.Options{
-					DB:    db,
 					Leads: func() bool { return !blocked.Load() || obstacle != "not the leader" },
-					Write: func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+					Store: storetest.New(db, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 						if blocked.Load() && obstacle == "storage failure" {
 							return persistence.Result{}, errStorageDown
 						}
 						return db.Apply(ctx, op)
-					},
+					}),
 				})
 				defer runInBackground(t, s.Run)()
 				register(t, s, reg("s", "10.0.0.1", 80))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/test/support/faketime"
 )
@@ -36,7 +37,7 @@ func withFakeTimeFrom(t *testing.T, start time.Duration, o naming.Options, fn fu
 			t.Fatal(err)
 		}
 		defer func() { _ = db.Close() }()
-		o.DB, o.Expire = db, true
+		o.Store, o.Expire = store.Plain(db), true
 		s, err := naming.New(o)
 		if err != nil {
 			t.Fatal(err)

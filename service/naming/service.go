@@ -11,22 +11,15 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/base/store"
 )
-
-// Writer commits a durable write. It applies the write to the database in standalone mode, and
-// proposes it to the log in a cluster.
-type Writer func(ctx context.Context, op persistence.Op) (persistence.Result, error)
 
 // Options configures a Service. Zero durations select the Nacos defaults.
 type Options struct {
 	Records *records.Registry // may be nil
-	DB      *persistence.DB   // the source of durable data; the Service observes its commits
-	Write   Writer            // defaults to DB.Apply
+	Store   *store.Store      // the source of durable data, whose commits the Service observes; may be nil
 	Log     *slog.Logger
 	Labels  Labels
-	// Current is a read barrier: it waits until this node has applied every acknowledged durable
-	// write. It may be nil if this node is never behind.
-	Current func(ctx context.Context) error
 	// Leads reports whether this node is the one that deletes expired durable data. Nil means
 	// always.
 	Leads func() bool
@@ -84,7 +77,12 @@ func New(o Options) (*Service, error) {
 	r.cleanMetaAfter = o.CleanMetaAfter.Milliseconds()
 	r.journal.visibleSince = o.HistoryStart
 	r.ids.worker = int64(o.Worker & MaxWorker)
-	writer, locks, cleanups := durableWriter{o.Write, o.Current}, &serviceLocks{seed: r.seed}, newWorkQueue[Key]()
+	var writer durableWriter
+	var db *persistence.DB
+	if o.Store != nil {
+		writer.store, db = o.Store, o.Store.DB
+	}
+	locks, cleanups := &serviceLocks{seed: r.seed}, newWorkQueue[Key]()
 
 	s := &Service{Registry: r, switches: new(switchStore), labels: o.Labels, revisions: new(distro.Clock)}
 	s.switches.reset()
@@ -93,8 +91,8 @@ func New(o Options) (*Service, error) {
 		clock: o.Clock, paused: o.Paused, detected: o.Detected, expire: o.Expire, clientExpired: o.ClientExpired,
 	}
 	s.persistent = &persistentService{Registry: r, writer: writer, recheck: o.Recheck, log: o.Log}
-	if o.DB != nil {
-		s.persistent.isHeld = o.DB.IsHeldInstance
+	if db != nil {
+		s.persistent.isHeld = db.IsHeldInstance
 	}
 	s.overrides = &overrideService{Registry: r, writer: writer, locks: locks, leads: o.Leads, retryInterval: o.CleanMetaInterval, log: o.Log}
 	s.settings = &settingsService{
@@ -103,28 +101,22 @@ func New(o Options) (*Service, error) {
 	}
 	s.subscriptions = &subscriptionService{Registry: r, switches: s.switches, maySubscribe: o.MaySubscribe}
 	s.ServePeers(peers.Alone(""))
-	s.loader = &durableLoader{db: o.DB, persistent: s.persistent, overrides: s.overrides, settings: s.settings}
+	s.loader = &durableLoader{db: db, persistent: s.persistent, overrides: s.overrides, settings: s.settings}
 	s.cleaner = &cleaner{
 		Registry: r, overrides: s.overrides, settings: s.settings, queue: cleanups, log: o.Log,
 		emptyInterval: o.CleanEmptyInterval, emptyAfter: o.CleanEmptyAfter, retryInterval: o.CleanMetaInterval,
 	}
-	if o.DB == nil {
+	if db == nil {
 		return s, nil
 	}
 	return s, s.loader.load()
 }
 
 func (o *Options) setDefaults() {
-	if o.Write == nil && o.DB != nil {
-		o.Write = o.DB.Apply
-	}
 	def := func(d *time.Duration, v time.Duration) {
 		if *d == 0 {
 			*d = v
 		}
-	}
-	if o.Current == nil {
-		o.Current = func(context.Context) error { return nil }
 	}
 	if o.Recheck == nil {
 		o.Recheck = func(Key, string, uint16) bool { return false }

@@ -14,6 +14,8 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -28,20 +30,20 @@ func start(tb testing.TB, path string) *naming.Service {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { _ = db.Close() })
-	return startWith(tb, naming.Options{DB: db})
+	return startWith(tb, naming.Options{Store: store.Plain(db)})
 }
 
-// startWith returns a service with the given options. It creates a temporary database if o.DB is
+// startWith returns a service with the given options. It creates a temporary database if o.Store is
 // nil.
 func startWith(tb testing.TB, o naming.Options) *naming.Service {
 	tb.Helper()
-	if o.DB == nil {
+	if o.Store == nil {
 		db, err := persistence.Open(filepath.Join(tb.TempDir(), "pharos.db"))
 		if err != nil {
 			tb.Fatal(err)
 		}
 		tb.Cleanup(func() { _ = db.Close() })
-		o.DB = db
+		o.Store = store.Plain(db)
 	}
 	o.Expire = true
 	s, err := naming.New(o)
@@ -222,7 +224,7 @@ func TestPersistentRegistrationRaces(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = db.Close() })
 	var before, after func()
-	s := startWith(t, naming.Options{DB: db, Write: func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+	s := startWith(t, naming.Options{Store: storetest.New(db, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 		if _, ok := op.(persistence.PutInstance); !ok {
 			return db.Apply(ctx, op)
 		}
@@ -230,7 +232,7 @@ func TestPersistentRegistrationRaces(t *testing.T) {
 		res, err := db.Apply(ctx, op)
 		after()
 		return res, err
-	}})
+	})})
 	apply := func(op persistence.Op) {
 		if _, err := db.Apply(t.Context(), op); err != nil {
 			t.Fatal(err)
@@ -253,7 +255,7 @@ func TestPersistentRegistrationRaces(t *testing.T) {
 	wantCode(t, s.Register(t.Context(), reg("e", "10.0.0.3", 80, persistent)), service.WrongKind,
 		"errCode: 400, errMsg: Current service DEFAULT_GROUP@@e is ephemeral service, can't register persistent instance. ")
 	assertEqual(t, ips(hosts(t, s, "e")), []string{"10.0.0.2"})
-	again := startWith(t, naming.Options{DB: db})
+	again := startWith(t, naming.Options{Store: store.Plain(db)})
 	assertEqual(t, ips(hosts(t, again, "s")), []string{"10.0.0.1"})
 	assertEqual(t, ips(hosts(t, again, "e")), []string{}) // the row was rolled back
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -48,7 +49,7 @@ func TestStoredUnusableSwitchLoadsAndCanBeCorrected(t *testing.T) {
 	db := openDB(t)
 	_, err := db.Apply(t.Context(), persistence.SetSwitch{Entry: "healthCheckTimes", Value: "0"})
 	mustSucceed(t, err)
-	s := startWith(t, naming.Options{DB: db})
+	s := startWith(t, naming.Options{Store: store.Plain(db)})
 	assertEqual(t, s.Switches().CheckTimes, 0)
 	mustSucceed(t, s.SetSwitch(t.Context(), "clientBeatInterval", "7000", false))
 	mustSucceed(t, s.SetSwitch(t.Context(), "healthCheckTimes", "2", false))
@@ -57,11 +58,11 @@ func TestStoredUnusableSwitchLoadsAndCanBeCorrected(t *testing.T) {
 
 func TestEmptyLimitedURLsKeepsRules(t *testing.T) {
 	db := openDB(t)
-	s := startWith(t, naming.Options{DB: db})
+	s := startWith(t, naming.Options{Store: store.Plain(db)})
 	for _, value := range []string{"/a:503", ""} {
 		mustSucceed(t, s.SetSwitch(t.Context(), "limitedUrlMap", value, false))
 	}
-	for _, s := range []*naming.Service{s, startWith(t, naming.Options{DB: db})} {
+	for _, s := range []*naming.Service{s, startWith(t, naming.Options{Store: store.Plain(db)})} {
 		assertEqual(t, []int{s.Switches().Limited("/a/b?c=d"), s.Switches().Limited("/b")}, []int{503, 0})
 	}
 }

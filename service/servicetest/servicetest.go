@@ -23,6 +23,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/peers"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/listeners"
 	"github.com/pharos-registry/pharos/service/config/mask"
@@ -68,12 +69,12 @@ func New(t *testing.T, size int) *Cluster {
 	Must(t, err)
 	t.Cleanup(func() { Must(t, db.Close()) })
 	c := &Cluster{DB: db, t: t}
-	c.Auth, err = auth.New(t.Context(), auth.Options{Store: db, Write: db.Apply, Log: slog.New(slog.DiscardHandler)})
+	c.Auth, err = auth.New(t.Context(), auth.Options{Store: store.Plain(db), Log: slog.New(slog.DiscardHandler)})
 	Must(t, err)
 	t.Cleanup(func() { Must(t, c.Auth.Close()) })
 	c.Masker, err = mask.New([]string{"password"})
 	Must(t, err)
-	c.Namespaces = namespace.New(db, db.Apply, nil, func(id string) int {
+	c.Namespaces = namespace.New(store.Plain(db), func(id string) int {
 		return len(c.Nodes[0].Naming.Shown(func(k naming.Key) bool { return k.Namespace == id }))
 	})
 	network, list := peertest.NewNetwork(), cluster.Static{}
@@ -101,10 +102,10 @@ func (c *Cluster) newNode(ip string, network *peertest.Network, list cluster.Sta
 	n.Peers = peers.New(n.Address, n.Members, n.Peer)
 	n.Ops = admin.New(admin.Self{IP: ip, Port: 8848}, func() error { return nil }, new(slog.LevelVar), nil)
 	n.Config = config.New(config.Options{
-		DB: c.DB, Write: c.DB.Apply, Log: log, MaxContent: 1 << 20, MaxGray: 10, SearchQueue: 4, SearchThreads: 2, SearchWait: time.Second,
+		Store: store.Plain(c.DB), Log: log, MaxContent: 1 << 20, MaxGray: 10, SearchQueue: 4, SearchThreads: 2, SearchWait: time.Second,
 	})
 	Must(t, n.Config.Load(t.Context()))
-	n.Naming, err = naming.New(naming.Options{DB: c.DB})
+	n.Naming, err = naming.New(naming.Options{Store: store.Plain(c.DB)})
 	Must(t, err)
 	n.Listeners = listeners.New(n.Config, n.Peers, c.Auth, nil)
 	return n

@@ -14,6 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/store"
 )
 
 // ResetResult is the outcome of [ResetPassword].
@@ -43,7 +44,7 @@ func ResetPassword(ctx context.Context, set *settings.Settings, log *slog.Logger
 		return ResetResult{}, err
 	}
 	defer func() { err = errors.Join(err, release()) }()
-	users, err := auth.New(ctx, auth.Options{Store: db, External: external, Write: db.Apply, Log: slog.New(slog.DiscardHandler)})
+	users, err := auth.New(ctx, auth.Options{Store: store.Plain(db), External: external, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return ResetResult{}, err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/base/store"
 )
 
 // ValidTokensWarning names a user's tokens that a password reset leaves valid, or returns "" if there
@@ -26,7 +27,7 @@ func ValidTokensWarning(ctx context.Context, set *settings.Settings, user string
 		return "", err
 	}
 	defer func() { err = errors.Join(err, release()) }()
-	users, err := auth.New(ctx, auth.Options{Store: db, Records: records.Store{DB: db, Log: log}, MaxTokenLifetime: set.Auth.MaxTokenLifetime, Log: log})
+	users, err := auth.New(ctx, auth.Options{Store: store.Plain(db), Records: records.Store{Store: store.Plain(db), Log: log}, MaxTokenLifetime: set.Auth.MaxTokenLifetime, Log: log})
 	if err != nil {
 		return "", err
 	}

@@ -15,15 +15,14 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store"
 )
 
 // Store gives tables access to the database.
 type Store struct {
-	DB       *persistence.DB // the embedded database
-	Write    func(context.Context, persistence.Op) (persistence.Result, error)
-	Current  func(context.Context) error // waits until other nodes' writes are applied locally; nil if there are no other nodes
-	Log      *slog.Logger
-	Registry *Registry // may be nil
+	*store.Store // the embedded database
+	Log          *slog.Logger
+	Registry     *Registry // may be nil
 }
 
 // Record is one immutable revision of a record.

@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/base/store"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
@@ -21,7 +22,7 @@ func TestEachNamespaceHasItsOwnLimit(t *testing.T) {
 	st.Must(t, err)
 	defer func() { st.Must(t, db.Close()) }()
 	open := func(limit int) *records.Table[int] {
-		table, err := records.Open(t.Context(), records.Store{DB: db, Write: db.Apply, Log: slog.New(slog.DiscardHandler)},
+		table, err := records.Open(t.Context(), records.Store{Store: store.Plain(db), Log: slog.New(slog.DiscardHandler)},
 			records.Kind{Name: "number", Plural: "numbers", Of: records.OfService, Limit: limit, Total: 8}, records.Hooks[int]{})
 		st.Must(t, err)
 		return table
@@ -60,7 +61,7 @@ func TestWaitForAnotherWriterHasADeadline(t *testing.T) {
 	db, err := persistence.Open(filepath.Join(t.TempDir(), "pharos.db"))
 	st.Must(t, err)
 	defer func() { st.Must(t, db.Close()) }()
-	table, err := records.Open(t.Context(), records.Store{DB: db, Write: db.Apply, Log: slog.New(slog.DiscardHandler)},
+	table, err := records.Open(t.Context(), records.Store{Store: store.Plain(db), Log: slog.New(slog.DiscardHandler)},
 		records.Kind{Name: "number", Plural: "numbers", Total: 8}, records.Hooks[int]{})
 	st.Must(t, err)
 

@@ -26,10 +26,8 @@ func (t *Table[T]) Latest(ctx context.Context, ref Ref) (Record[T], error) {
 	if err := t.kind.checkKey(ref.Key); err != nil {
 		return Record[T]{}, err
 	}
-	if t.store.Current != nil {
-		if err := t.store.Current(ctx); err != nil {
-			return Record[T]{}, err
-		}
+	if err := t.store.Current(ctx); err != nil {
+		return Record[T]{}, err
 	}
 	return t.readExpected(ref)
 }

@@ -20,7 +20,7 @@ type Service struct {
 	masker  *mask.Masker
 	records tables.Table[record]
 	commits tables.Table[commitRecord]
-	current func(context.Context) error // may be nil
+	store   records.Store
 }
 
 // New loads the records of earlier applies.
@@ -29,7 +29,7 @@ func New(ctx context.Context, store records.Store, configs *config.Service, mask
 	contents, err := records.Open(ctx, store, kind, records.Hooks[record]{})
 	kind.Name, kind.Plural = commitsKind, "records of applied commits"
 	commits, commitsErr := records.Open(ctx, store, kind, records.Hooks[commitRecord]{})
-	s := &Service{configs: configs, masker: masker, records: contents, commits: commits, current: store.Current}
+	s := &Service{configs: configs, masker: masker, records: contents, commits: commits, store: store}
 	configs.Finish(recordKind, config.Finisher{Before: s.recordCommit, After: s.recordWritten, Locks: commitLocks, Divide: divideWritten})
 	return s, errors.Join(err, commitsErr)
 }

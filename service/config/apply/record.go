@@ -190,10 +190,8 @@ func (s *Service) recordAll(ctx context.Context, tenant string, versions []Versi
 	if len(versions) == 0 {
 		return nil
 	}
-	if s.current != nil {
-		if err := s.current(ctx); err != nil {
-			return service.Stored(err)
-		}
+	if err := s.store.Current(ctx); err != nil {
+		return service.Stored(err)
 	}
 	keys := make([]config.Key, len(versions))
 	for i, v := range versions {

@@ -59,9 +59,6 @@ type Service struct {
 
 // New loads the change requests. The caller must also call Run, which applies the approved ones.
 func New(ctx context.Context, o Options) (s *Service, err error) {
-	if o.Store.Current == nil {
-		o.Store.Current = func(context.Context) error { return nil }
-	}
 	s = &Service{o: o, contents: contentStore{o.Store, o.Keys}, wake: make(service.Signal, 1)}
 	o.Configs.Finish(requestKind, config.Finisher{Before: s.beforeApply, After: s.afterApply})
 	s.requests, err = records.Open(ctx, o.Store, records.Kind{

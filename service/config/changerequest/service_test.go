@@ -17,6 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence/seal"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
 	st "github.com/pharos-registry/pharos/service/servicetest"
@@ -41,11 +42,11 @@ type fixture struct {
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	l, log := &fixture{t: t, c: st.New(t, 0), stop: func() {}}, slog.New(slog.DiscardHandler)
-	store := records.Store{DB: l.c.DB, Write: l.write, Log: log}
-	gate, err := changerequest.NewGate(t.Context(), store, false)
+	recordStore := records.Store{Store: storetest.New(l.c.DB, l.write), Log: log}
+	gate, err := changerequest.NewGate(t.Context(), recordStore, false)
 	st.Must(t, err)
-	l.o = changerequest.Options{Store: store, Gate: gate, Leads: func() bool { return true }}
-	l.o.Configs = config.New(config.Options{DB: l.c.DB, Write: l.write, Log: log, MaxContent: 16 << 20, Gate: func(k config.Key) error {
+	l.o = changerequest.Options{Store: recordStore, Gate: gate, Leads: func() bool { return true }}
+	l.o.Configs = config.New(config.Options{Store: storetest.New(l.c.DB, l.write), Log: log, MaxContent: 16 << 20, Gate: func(k config.Key) error {
 		if fn := l.planning.Load(); k.DataID == "b" && fn != nil && l.planning.CompareAndSwap(fn, nil) {
 			(*fn)()
 		}
@@ -234,7 +235,7 @@ func TestRequestDoesNotConflictWithItsOwnWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newFixture(t)
 		synctest.Wait()
-		journal := config.NewApplier(l.o.Configs, config.Journal{DB: l.c.DB, Write: l.write})
+		journal := config.NewApplier(l.o.Configs, config.Journal{Store: storetest.New(l.c.DB, l.write)})
 		resume := func(writes int64) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second/2)
 			defer cancel()
@@ -310,7 +311,7 @@ func TestExemptions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newFixture(t)
 		st.Must(t, l.o.Gate.Require(t.Context(), l.ann, changerequest.Policy{Namespace: "public", Exempt: []string{"dubbo", "JOBS/state-*"}}))
-		_, err := config.GatedWriter(l.o.Configs)(t.Context(), persistence.RemoveConfig{ConfigKey: st.Config("prod", "a")})
+		_, err := config.WriteGated(t.Context(), l.o.Configs, persistence.RemoveConfig{ConfigKey: st.Config("prod", "a")})
 		st.Refused(t, "an op of another service", err, service.Forbidden)
 		for name, exempt := range map[string]bool{
 			"mapping/com.shop.Orders": true, "0cc175b9c0f1b6a831c399e269772661/orders": true, "JOBS/state-1": true,

@@ -19,6 +19,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 	"github.com/pharos-registry/pharos/persistence/tracker"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/dbsync"
 	"github.com/pharos-registry/pharos/test/support/database"
@@ -115,10 +116,10 @@ func startNodeOn(t *testing.T, storage persistence.ExternalOptions, net *peertes
 	}
 	x := &node{t: t, db: db, tracker: tracked, backlog: backlog.New()}
 	x.config = config.New(config.Options{
-		DB: db.DB, Write: db.Apply, Log: log, MaxContent: 1 << 20, MaxGray: 10, Recount: never, RetentionDays: 30,
+		Store: store.Plain(db.DB), Log: log, MaxContent: 1 << 20, MaxGray: 10, Recount: never, RetentionDays: 30,
 		SearchQueue: 1, SearchThreads: 1, SearchWait: time.Second,
 	})
-	if x.auth, err = auth.New(t.Context(), auth.Options{Store: db.DB, External: db, Write: db.Apply, Signer: signer, Log: log}); err != nil {
+	if x.auth, err = auth.New(t.Context(), auth.Options{Store: store.Plain(db.DB), External: db, Signer: signer, Log: log}); err != nil {
 		t.Fatal(err)
 	}
 	o := dbsync.Options{

@@ -101,7 +101,7 @@ type serviceSettings struct {
 }
 
 func (s *Service) readService(ctx context.Context, x *Subject) (v *serviceSettings, _ error) {
-	r, err := s.o.DB.ServiceRow(ctx, x.rowKey())
+	r, err := s.o.Store.DB.ServiceRow(ctx, x.rowKey())
 	if r != nil {
 		v = &serviceSettings{r.Ephemeral, r.Threshold, r.Metadata, r.Selector}
 	}
@@ -115,7 +115,7 @@ func (s *Service) writeService(ctx context.Context, x *Subject, v *serviceSettin
 	if v == nil {
 		return s.o.Naming.DeleteService(ctx, x.serviceKey())
 	}
-	_, err := s.o.Write(ctx, persistence.PutService{
+	_, err := s.o.Store.Write(ctx, persistence.PutService{
 		ServiceKey: x.rowKey(), Ephemeral: v.Ephemeral, Threshold: v.Threshold, Metadata: v.Metadata, Selector: v.Selector,
 	})
 	return err
@@ -141,7 +141,7 @@ type clusterSettings struct {
 
 // readCluster returns a cluster's settings, with the health check's credentials masked.
 func (s *Service) readCluster(ctx context.Context, x *Subject) (v *clusterSettings, _ error) {
-	r, err := s.o.DB.ClusterRow(ctx, x.rowKey(), x.Part)
+	r, err := s.o.Store.DB.ClusterRow(ctx, x.rowKey(), x.Part)
 	if r == nil {
 		return v, err
 	}

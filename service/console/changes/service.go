@@ -18,6 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/listeners"
 	"github.com/pharos-registry/pharos/service/config/mask"
@@ -39,9 +40,8 @@ type Options struct {
 	Masker  *mask.Masker // masks secrets in undo conflicts and in metadata; may be nil
 
 	// The following fields are used to read the state of subjects, and to write it back in an undo.
-	DB         *persistence.DB             // the embedded database
-	Write      config.Writer               // writes to the embedded database
-	Current    func(context.Context) error // waits until this node has applied all committed writes
+	Store      *store.Store // the embedded database
+	Main       *store.Store // stores configs; identical to Store unless it is external
 	Records    *records.Registry
 	Config     *config.Service
 	Naming     *naming.Service
@@ -67,8 +67,8 @@ type Service struct {
 	fetch *peers.Query[versionVector, eventBatch]
 }
 
-// New returns a Service with the events stored in o.File. Call it before the node serves requests,
-// and pass all writes through Watch.
+// New returns a Service with the events stored in o.File. The Service observes the writes of both
+// stores, so call New before the node serves requests.
 func New(o Options) *Service {
 	s := &Service{o: o, log: newEventLog(o.File, maxBytes)}
 	s.kinds = s.subjectKinds()
@@ -76,7 +76,11 @@ func New(o Options) *Service {
 		o.Log.Warn("failed to load change history; missing events will be fetched from other nodes, if any", "file", o.File, "error", err)
 	}
 	s.fetch = peers.NewQuery(o.Peers, rpcFetchEvents, s.log.eventsSince)
-	o.DB.ObserveAnnotated(s.entryHooks)
+	o.Store.Observe(s)
+	if o.Main != o.Store {
+		o.Main.Observe(s)
+	}
+	o.Store.DB.ObserveAnnotated(s.entryHooks)
 	o.Audit.OnCall(s.recordCall)
 	o.Config.OnApplied(s.recordChangeSet)
 	o.Naming.KeptBy(s.operatorEvents)

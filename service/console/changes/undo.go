@@ -43,7 +43,7 @@ func (s *Service) Undo(ctx context.Context, u *Undoing) (*config.Applied, error)
 	}
 	ctx = historyContext(ctx, u.Viewer)
 	s.fetchFromPeers(ctx)
-	if err := s.o.Current(ctx); err != nil {
+	if err := s.o.Store.Current(ctx); err != nil {
 		return nil, err
 	}
 	configs, others, err := s.selectEvents(ctx, u)

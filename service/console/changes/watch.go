@@ -11,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/naming"
 )
@@ -19,12 +20,12 @@ import (
 // recorded without its states, and cannot be undone from the change history.
 const maxStateBytes = 32 << 10
 
-// Watch calls write with op and, if ctx carries an audit.Act, records the resulting events. If the
+// Watch implements store.Observer. If ctx carries an audit.Act, it records the events that result from op. If the
 // write goes through the Raft log, each node instead records the events when it applies the entry.
-func (s *Service) Watch(ctx context.Context, op persistence.Op, write config.Writer) (persistence.Result, error) {
+func (s *Service) Watch(ctx context.Context, op persistence.Op, next store.Next) (persistence.Result, error) {
 	act := audit.ActOf(ctx)
 	if act == nil {
-		return write(ctx, op)
+		return next.Write(ctx, op)
 	}
 	if put, ok := op.(persistence.PutDocument); ok && put.Author == "" && s.o.Records.Find(put.Kind) != nil {
 		put.Author = act.User
@@ -36,7 +37,7 @@ func (s *Service) Watch(ctx context.Context, op persistence.Op, write config.Wri
 	}
 	after := s.prepareWrite(ctx, op, from)
 	if after == nil {
-		return write(ctx, op)
+		return next.Write(ctx, op)
 	}
 	var annotation persistence.Annotation
 	writeCtx := ctx
@@ -44,7 +45,7 @@ func (s *Service) Watch(ctx context.Context, op persistence.Op, write config.Wri
 		from.ID = s.log.reserveID()
 		annotation.Data, writeCtx = encode(from), persistence.WithAnnotation(ctx, &annotation)
 	}
-	r, err := write(writeCtx, op)
+	r, err := next.Write(writeCtx, op)
 	if err != nil { // if the entry commits despite the error, the nodes record it when they apply it
 		return r, err
 	}
@@ -234,7 +235,7 @@ func (s *Service) prepareNaming(ctx context.Context, op persistence.Op) eventsFu
 	case persistence.PutService:
 		return s.trackChanges(ctx, subjectOf(kindService, o.ServiceKey, ""))
 	case persistence.RemoveService:
-		if row, err := s.o.DB.ServiceRow(ctx, o.ServiceKey); row == nil && err == nil { // the service had no stored settings
+		if row, err := s.o.Store.DB.ServiceRow(ctx, o.ServiceKey); row == nil && err == nil { // the service had no stored settings
 			return fixedEvents(&Event{Subject: subjectOf(kindService, o.ServiceKey, ""), Before: opaqueState()})
 		}
 		return s.trackChanges(ctx, s.withClusters(subjectOf(kindService, o.ServiceKey, ""))...)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store"
 )
 
 // Limits on preferences. A new node receives all preferences in a snapshot, so their total size
@@ -30,26 +31,23 @@ const (
 
 var validName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,63}$`)
 
-// Store is the subset of the database that the service reads.
-type Store interface {
+// Reader is the subset of the database that the service reads.
+type Reader interface {
 	Preferences(ctx context.Context, user string) ([]persistence.Preference, error)
 }
 
-// Writer commits an op, either directly or through the Raft log.
-type Writer func(ctx context.Context, op persistence.Op) (persistence.Result, error)
-
 // Service reads and writes preferences.
 type Service struct {
-	store Store
-	write Writer
+	rows  Reader
+	store *store.Store
 }
 
-// New returns a Service that reads from store and writes through write.
-func New(store Store, write Writer) *Service { return &Service{store, write} }
+// New returns a Service that reads from rows and writes to s.
+func New(rows Reader, s *store.Store) *Service { return &Service{rows, s} }
 
 // Of returns a user's preferences, keyed by name.
 func (s *Service) Of(ctx context.Context, user string) (map[string]json.RawMessage, error) {
-	rows, err := s.store.Preferences(ctx, user)
+	rows, err := s.rows.Preferences(ctx, user)
 	if err != nil {
 		return nil, storageError(err)
 	}
@@ -80,7 +78,7 @@ func (s *Service) Put(ctx context.Context, user, name, value string) error {
 			Because("too_many_bytes", "limit", maxStoredBytes).At("value")
 	}
 	op := persistence.PutPreference{User: user, Name: name, Value: value, Bounds: persistence.PreferenceBounds{Names: maxPerUser, Bytes: maxBytesPerUser, Rows: maxRows}}
-	_, err := s.write(ctx, op)
+	_, err := s.store.Write(ctx, op)
 	return storageError(err)
 }
 

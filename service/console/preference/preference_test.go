@@ -12,6 +12,8 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 	"github.com/pharos-registry/pharos/service/console/preference"
 )
 
@@ -22,7 +24,7 @@ func open(t *testing.T) (*preference.Service, *persistence.DB) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = db.Close() })
-	return preference.New(db, db.Apply), db
+	return preference.New(db, store.Plain(db)), db
 }
 
 // Preferences are per user, and any characters survive a round trip.
@@ -124,7 +126,7 @@ func TestFailures(t *testing.T) {
 		persistence.ErrValue: service.BadParam, persistence.ErrTooMany: service.TooLarge, errors.New("what"): service.Internal,
 		service.Errorf(service.Unavailable, "no leader"): service.Unavailable,
 	} {
-		s := preference.New(failingStore{cause}, failingStore{cause}.write)
+		s := preference.New(failingStore{cause}, storetest.New(nil, failingStore{cause}.write))
 		if _, err := s.Of(t.Context(), "li"); service.CodeOf(err) != code {
 			t.Errorf("%v: of: %v", cause, err)
 		}

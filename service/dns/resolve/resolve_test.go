@@ -14,6 +14,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/dns/resolve"
 	"github.com/pharos-registry/pharos/service/dns/zones"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -34,7 +35,7 @@ func run(t *testing.T, test func(*fixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		c := st.New(t, 1)
-		z, err := zones.New(t.Context(), zones.Options{DB: c.DB, Write: c.DB.Apply, Reserved: scheme.Suffix, Log: slog.New(slog.DiscardHandler)})
+		z, err := zones.New(t.Context(), zones.Options{Store: store.Plain(c.DB), Reserved: scheme.Suffix, Log: slog.New(slog.DiscardHandler)})
 		st.Must(t, err)
 		d := resolve.NewDirectory(scheme)
 		source := resolve.Follow(c.Nodes[0].Naming, d, func(string) bool { return true })

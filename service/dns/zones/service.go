@@ -14,15 +14,14 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/naming/health"
 )
 
 // Options configures a Service.
 type Options struct {
-	DB       *persistence.DB // the embedded database
-	Write    func(context.Context, persistence.Op) (persistence.Result, error)
-	Current  func(context.Context) error // waits for other nodes' writes to be applied; nil on a standalone server
-	Reserved string                      // the canonical service suffix; zones under it are rejected
+	Store    *store.Store // the embedded database
+	Reserved string       // the canonical service suffix; zones under it are rejected
 	Probes   map[string]health.Probe
 	Switches func() health.Switches
 	Log      *slog.Logger
@@ -41,7 +40,7 @@ func New(ctx context.Context, o Options) (*Service, error) {
 	s := &Service{o: o, writeLock: make(chan struct{}, 1)}
 	s.zones.Store(&map[string]*Zone{})
 	s.Checks = newChecks(s)
-	o.DB.Observe(func(op persistence.Op, _ persistence.Result) {
+	o.Store.DB.Observe(func(op persistence.Op, _ persistence.Result) {
 		if put, ok := op.(persistence.PutZone); ok {
 			s.publish(maps.Clone(*s.zones.Load()), put.Zone)
 		}
@@ -51,7 +50,7 @@ func New(ctx context.Context, o Options) (*Service, error) {
 
 // Reload reloads all zones. Call it after a snapshot has replaced the database.
 func (s *Service) Reload(ctx context.Context) error {
-	rows, err := s.o.DB.Zones(ctx)
+	rows, err := s.o.Store.DB.Zones(ctx)
 	if err != nil {
 		return fmt.Errorf("failed to load DNS zones: %w", err)
 	}
@@ -202,10 +201,8 @@ func (s *Service) modify(ctx context.Context, ref Ref, edit editFunc) error {
 }
 
 func (s *Service) tryModify(ctx context.Context, ref Ref, edit editFunc) error {
-	if s.o.Current != nil {
-		if err := s.o.Current(ctx); err != nil {
-			return err
-		}
+	if err := s.o.Store.Current(ctx); err != nil {
+		return err
 	}
 	op := persistence.PutZone{Name: ref.Name, Rows: MaxZones}
 	old := (*s.zones.Load())[ref.Name]
@@ -229,6 +226,6 @@ func (s *Service) tryModify(ctx context.Context, ref Ref, edit editFunc) error {
 	if err != nil || z == old {
 		return asBadParam(err)
 	}
-	_, err = s.o.Write(ctx, op)
+	_, err = s.o.Store.Write(ctx, op)
 	return err
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/naming"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
@@ -35,7 +36,7 @@ func open(t *testing.T) *Service {
 	db, err := persistence.Open(filepath.Join(t.TempDir(), "db"))
 	st.Must(t, err)
 	t.Cleanup(func() { st.Must(t, db.Close()) })
-	s, err := New(t.Context(), Options{DB: db, Write: db.Apply, Reserved: "nacos.", Log: slog.New(slog.DiscardHandler)})
+	s, err := New(t.Context(), Options{Store: store.Plain(db), Reserved: "nacos.", Log: slog.New(slog.DiscardHandler)})
 	st.Must(t, err)
 	return s
 }
@@ -186,8 +187,8 @@ func TestConflictingChangeIsRetried(t *testing.T) {
 func TestSnapshotHasZones(t *testing.T) {
 	from, to := open(t), open(t)
 	st.Must(t, errors.Join(from.Create(t.Context(), corp.Name, Settings{}), to.Create(t.Context(), "other", Settings{})))
-	snapshot, err := persistence.NewLog(from.o.DB).Snapshot()
+	snapshot, err := persistence.NewLog(from.o.Store.DB).Snapshot()
 	st.Must(t, err)
-	st.Must(t, errors.Join(persistence.NewLog(to.o.DB).Restore(snapshot), snapshot.Close(), to.Reload(t.Context())))
+	st.Must(t, errors.Join(persistence.NewLog(to.o.Store.DB).Restore(snapshot), snapshot.Close(), to.Reload(t.Context())))
 	st.Equal(t, "zones", st.Join(to.List(), func(z *Zone) string { return z.Name }), corp.Name)
 }

@@ -12,6 +12,8 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/governance/catalog"
 	"github.com/pharos-registry/pharos/service/governance/usage"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -36,7 +38,7 @@ func withFixture(t *testing.T, test func(*fixture)) {
 		used := usage.New(usage.Options{Queries: l.queries, Naming: n.Naming, Peers: n.Peers, File: filepath.Join(t.TempDir(), "usage.bin"), Log: log})
 		l.open = func() {
 			var err error
-			l.Service, err = catalog.New(t.Context(), catalog.Options{DB: l.DB, Write: l.DB.Apply, Naming: n.Naming, Usage: used, Log: log})
+			l.Service, err = catalog.New(t.Context(), catalog.Options{Store: records.Store{Store: store.Plain(l.DB), Log: log}, Naming: n.Naming, Usage: used})
 			st.Must(t, err)
 		}
 		l.open()

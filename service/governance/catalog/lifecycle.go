@@ -90,7 +90,7 @@ func (s *Service) warnRetiredInstances(ctx context.Context, alreadyLogged map[in
 		for _, c := range slices.DeleteFunc(calls[k.Namespace][k], func(c Call) bool { return c.To.Key() != k }) {
 			callers = append(callers, c.From.String())
 		}
-		s.o.Log.Warn("retired service has registered instances; stop them or change the lifecycle stage in its catalog entry", "namespace", k.Namespace, "service", k.Grouped(),
+		s.o.Store.Log.Warn("retired service has registered instances; stop them or change the lifecycle stage in its catalog entry", "namespace", k.Namespace, "service", k.Grouped(),
 			"instances", added[:min(len(added), maxLogged)], "callers", callers[:min(len(callers), maxLogged)])
 	}
 	return present

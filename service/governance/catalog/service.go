@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"log/slog"
 	"slices"
 
-	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/governance/usage"
@@ -20,13 +18,9 @@ const AnyRevision = -1
 
 // Options configures a Service.
 type Options struct {
-	DB      *persistence.DB // the embedded database
-	Write   func(context.Context, persistence.Op) (persistence.Result, error)
-	Current func(context.Context) error // waits until writes from other nodes are visible; nil if standalone
-	Naming  *naming.Service
-	Usage   *usage.Service
-	Log     *slog.Logger
-	Records *records.Registry // may be nil
+	Store  records.Store
+	Naming *naming.Service
+	Usage  *usage.Service
 }
 
 // Version is one saved revision of a catalog entry.
@@ -48,7 +42,7 @@ type Service struct {
 // New loads the catalog entries. It must be called before any entry is written to the database. An
 // entry outlives its service, because it may mark the service as retired.
 func New(ctx context.Context, o Options) (*Service, error) {
-	entries, err := records.Open(ctx, records.Store{DB: o.DB, Write: o.Write, Current: o.Current, Log: o.Log, Registry: o.Records}, records.Kind{
+	entries, err := records.Open(ctx, o.Store, records.Kind{
 		Name: "card", Plural: "catalog entries", Of: records.OfService, Limit: 20_000, Total: 200_000, History: 20, Portable: true,
 	}, records.Hooks[Entry]{})
 	return &Service{o, entries}, err

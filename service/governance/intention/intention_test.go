@@ -10,6 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/governance/intention"
 	"github.com/pharos-registry/pharos/service/governance/rules"
@@ -31,7 +32,7 @@ func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	l := &fixture{Cluster: st.New(t, 2), ref: intention.Ref{Key: st.Service("public", "orders"), Permit: func(config.Key) error { return nil }}}
 	for i, r := range []*rules.Service{rules.New(l.Nodes[0].Config), nil} {
-		g, err := intention.NewGate(t.Context(), records.Store{DB: l.DB, Write: l.DB.Apply, Log: slog.New(slog.DiscardHandler)}, func(naming.Key) {})
+		g, err := intention.NewGate(t.Context(), records.Store{Store: store.Plain(l.DB), Log: slog.New(slog.DiscardHandler)}, func(naming.Key) {})
 		st.Must(t, err)
 		l.gates, l.services = append(l.gates, g), append(l.services, intention.New(g, l.Nodes[i].Naming, r, l.Nodes[i].Peers))
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/governance/rollout"
 	"github.com/pharos-registry/pharos/service/governance/usage"
@@ -63,7 +64,7 @@ func newShopAmong(t *testing.T, nodes int) *shop {
 		waiters: map[string]*config.Waiter{}, connected: map[string]bool{}, down: map[string]bool{}, slow: map[string]bool{},
 		protected: map[string]bool{},
 	}
-	store := records.Store{DB: c.DB, Write: c.DB.Apply, Log: log}
+	store := records.Store{Store: store.Plain(c.DB), Log: log}
 	var err error
 	s.services, err = rollout.New(t.Context(), rollout.Options{
 		Store: store, Naming: s.Naming, Peers: s.Peers, Leads: func() bool { return true }, Probe: s.probe, Auth: c.Auth,

@@ -15,6 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 	"github.com/pharos-registry/pharos/service/governance/rollout"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/push"
@@ -59,7 +60,7 @@ func runWithFixture(t *testing.T, test func(*testing.T, *fixture)) {
 			})
 			hub.Attach("web", l.pushes)
 			s, err := rollout.New(t.Context(), rollout.Options{
-				Store:  records.Store{DB: l.DB, Write: l.write, Log: slog.New(slog.DiscardHandler)},
+				Store:  records.Store{Store: storetest.New(l.DB, l.write), Log: slog.New(slog.DiscardHandler)},
 				Naming: n.Naming, Hub: hub, Peers: n.Peers, Leads: func() bool { return int(l.leader.Load()) == i },
 				Elected: func() <-chan struct{} { return *l.changed.Load() },
 				Alarms:  func() []rollout.Alarm { return *l.alarms.Load() },

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 	"github.com/pharos-registry/pharos/service/monitoring/notify"
 	"github.com/pharos-registry/pharos/service/monitoring/sla"
@@ -44,7 +45,7 @@ func startCluster(t *testing.T) (*inbox, []member) {
 func startClusterWith(t *testing.T, source func(node int, address string) []alarm.Finding) (*inbox, []member) {
 	t.Helper()
 	c, log, ops := st.New(t, 3), slog.New(slog.DiscardHandler), new(fixture)
-	store := records.Store{DB: c.DB, Write: c.DB.Apply, Log: log}
+	store := records.Store{Store: store.Plain(c.DB), Log: log}
 	var all []member
 	for i, n := range c.Nodes {
 		m := member{&fixture{t: t, dir: t.TempDir(), naming: n.Naming}, n.Address}

@@ -18,6 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 	"github.com/pharos-registry/pharos/service/monitoring/notify"
@@ -130,7 +131,7 @@ func (l *fixture) start() {
 	var err error
 	l.db, err = persistence.Open(filepath.Join(l.dir, "db"))
 	st.Must(t, err)
-	store := records.Store{DB: l.db, Write: l.db.Apply, Log: log}
+	store := records.Store{Store: store.Plain(l.db), Log: log}
 	l.sla, err = sla.New(ctx, sla.Options{
 		Naming: l.naming, Timings: new(sla.Timings), Store: store, Peers: self, File: filepath.Join(l.dir, "sla"), Log: log,
 		Exempt: func(naming.Key) bool { return l.retired.Load() }, Majority: func() bool { return true },

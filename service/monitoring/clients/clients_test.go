@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/config/listeners"
 	"github.com/pharos-registry/pharos/service/governance/intention"
 	"github.com/pharos-registry/pharos/service/governance/usage"
@@ -27,7 +28,7 @@ import (
 func startCluster(t *testing.T) (*st.Cluster, *clients.Service) {
 	t.Helper()
 	c, log := st.New(t, 2), slog.New(slog.DiscardHandler)
-	gate, err := intention.NewGate(t.Context(), records.Store{DB: c.DB, Write: c.DB.Apply, Log: log}, func(naming.Key) {})
+	gate, err := intention.NewGate(t.Context(), records.Store{Store: store.Plain(c.DB), Log: log}, func(naming.Key) {})
 	st.Must(t, err)
 	var all []*clients.Service
 	queries := []*usage.Queries{usage.NewQueries(), usage.NewQueries()}

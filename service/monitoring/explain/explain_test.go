@@ -10,6 +10,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/governance/intention"
 	"github.com/pharos-registry/pharos/service/monitoring/explain"
@@ -34,9 +35,9 @@ func newFixture(t *testing.T, enforced bool) *fixture {
 	zoneA := map[string]string{"zone": "a"}
 	labels := map[string]map[string]string{"10.2.0.1": zoneA, "10.3.0.1": zoneA}
 	var err error
-	l.Nodes[0].Naming, err = naming.New(naming.Options{DB: l.DB, Labels: func(ip string) map[string]string { return labels[ip] }})
+	l.Nodes[0].Naming, err = naming.New(naming.Options{Store: store.Plain(l.DB), Labels: func(ip string) map[string]string { return labels[ip] }})
 	st.Must(t, err)
-	l.gate, err = intention.NewGate(t.Context(), records.Store{DB: l.DB, Write: l.DB.Apply, Log: slog.New(slog.DiscardHandler)}, func(naming.Key) {})
+	l.gate, err = intention.NewGate(t.Context(), records.Store{Store: store.Plain(l.DB), Log: slog.New(slog.DiscardHandler)}, func(naming.Key) {})
 	st.Must(t, err)
 	for _, n := range []*st.Node{l.Nodes[1], l.Nodes[0]} {
 		n.Naming.ServePeers(n.Peers)

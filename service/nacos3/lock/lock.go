@@ -17,6 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/store"
 )
 
 // The kinds of locks. As in Nacos, each kind has a separate set of lock names.
@@ -44,8 +45,7 @@ func Resource(name string) auth.Resource { return auth.Resource{Kind: auth.Lock,
 
 // Options configures a Service.
 type Options struct {
-	DB      *persistence.DB // the embedded database
-	Write   func(context.Context, persistence.Op) (persistence.Result, error)
+	Store   *store.Store           // the embedded database
 	Leads   func() bool            // reports whether this node is the leader
 	Elected func() <-chan struct{} // signals that leadership may have changed
 	Log     *slog.Logger
@@ -67,8 +67,8 @@ type Service struct {
 func New(o Options) *Service {
 	s := &Service{o: o, waiters: newWaiters(o.Max), origin: rand.Text()}
 	s.timers.all = map[Key]leaseTimer{}
-	o.DB.Observe(s.timers.onCommit)
-	o.DB.Observe(s.waiters.onCommit)
+	o.Store.DB.Observe(s.timers.onCommit)
+	o.Store.DB.Observe(s.waiters.onCommit)
 	return s
 }
 
@@ -170,7 +170,7 @@ func (s *Service) Disconnect(client string) {
 func (s *Service) write(ctx context.Context, op persistence.Op) (Outcome, error) {
 	var unknownErr error
 	for range maxAttempts {
-		res, err := s.o.Write(ctx, op)
+		res, err := s.o.Store.Write(ctx, op)
 		switch {
 		case err == nil:
 			return Outcome{Done: true, Holds: res.N, Token: res.ID}, nil
@@ -203,7 +203,7 @@ func (s *Service) Run(ctx context.Context) error {
 			return nil
 		case <-s.waiters.added:
 		case <-renotifyTimer:
-			renotifyTimer, err = nil, s.waiters.renotify(ctx, s.o.DB)
+			renotifyTimer, err = nil, s.waiters.renotify(ctx, s.o.Store.DB)
 		}
 		if err != nil {
 			s.o.Log.Debug("failed to check for expired locks; will retry", "error", err)
@@ -218,7 +218,7 @@ func (s *Service) Run(ctx context.Context) error {
 // writes only if there is such a lock, so that a cluster that uses no locks never logs an op that an
 // earlier version does not support.
 func (s *Service) purge(ctx context.Context) error {
-	leases, err := s.o.DB.Leases(ctx)
+	leases, err := s.o.Store.DB.Leases(ctx)
 	if err != nil {
 		return err
 	}
@@ -230,7 +230,7 @@ func (s *Service) purge(ctx context.Context) error {
 		}
 	}
 	if expired {
-		_, purgeErr := s.o.Write(ctx, persistence.PurgeLocks{Now: now})
+		_, purgeErr := s.o.Store.Write(ctx, persistence.PurgeLocks{Now: now})
 		return errors.Join(err, purgeErr)
 	}
 	return err
@@ -243,6 +243,6 @@ func (s *Service) shorten(ctx context.Context, k Key, expiry time.Time) error {
 	if !over {
 		return nil
 	}
-	_, err := s.o.Write(ctx, persistence.ShortenLock{LockKey: k, From: expiry, To: time.Now().Add(length)})
+	_, err := s.o.Store.Write(ctx, persistence.ShortenLock{LockKey: k, From: expiry, To: time.Now().Add(length)})
 	return err
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 	"github.com/pharos-registry/pharos/service/nacos3/lock"
 	"github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/faketime"
@@ -33,7 +34,7 @@ func newFixture(t *testing.T) *fixture {
 	servicetest.Must(t, err)
 	l := &fixture{t: t, db: db, notified: make(chan string, 1000)}
 	l.Service = lock.New(lock.Options{
-		DB: db, Write: l.write, Leads: func() bool { return true }, Log: slog.New(slog.DiscardHandler), Lease: 10 * time.Second, MaxLease: 20 * time.Second, Max: 2,
+		Store: storetest.New(db, l.write), Leads: func() bool { return true }, Log: slog.New(slog.DiscardHandler), Lease: 10 * time.Second, MaxLease: 20 * time.Second, Max: 2,
 	})
 	done := make(chan error)
 	go func() { done <- l.Run(t.Context()) }()

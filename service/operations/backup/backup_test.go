@@ -3,7 +3,6 @@ package backup_test
 import (
 	"archive/zip"
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -18,15 +17,16 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/operations/backup"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/faketime"
 )
 
-func options(t *testing.T, db *persistence.DB, store backup.Store) backup.Options {
+func options(t *testing.T, db *persistence.DB, backups backup.Store) backup.Options {
 	t.Helper()
 	return backup.Options{
-		Embedded: db, Rows: db, Current: func(context.Context) error { return nil }, Store: store, Temp: t.TempDir(),
+		Embedded: store.Plain(db), Rows: store.Plain(db), Store: backups, Temp: t.TempDir(),
 		Node: "node", Version: "1.2.3", Log: slog.New(slog.DiscardHandler),
 	}
 }

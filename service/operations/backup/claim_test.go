@@ -24,10 +24,10 @@ func runSchedules(t *testing.T, stagger time.Duration, dirs ...string) {
 		o := options(t, c.DB, backup.Directory(dirs[i]))
 		o.Node, o.Peers = n.Address, n.Peers
 		o.Interval, o.Keep, o.Schedules = time.Minute, 3, func() bool { return true }
-		o.Current = func(context.Context) error {
+		o.Embedded = o.Embedded.WithBarrier(func(context.Context) error {
 			time.Sleep(5 * time.Second)
 			return nil
-		}
+		})
 		services = append(services, backup.New(o))
 	}
 	c.Start()

@@ -231,10 +231,10 @@ func (s *Service) ownBackups(ctx context.Context, scheduled []File, tag string) 
 			legacy = append(legacy, f)
 		}
 	}
-	isEmbedded := s.o.Rows == s.o.Embedded
+	isEmbedded := s.o.Rows.DB == s.o.Embedded.DB
 	hasForeignTag := len(own)+len(legacy) != len(scheduled)
 	if len(legacy) > 0 && isEmbedded && !hasForeignTag {
-		if predates, err := s.o.Rows.Predates(ctx, legacy[0].Created); err != nil {
+		if predates, err := s.o.Rows.DB.Predates(ctx, legacy[0].Created); err != nil {
 			return nil, err
 		} else if predates {
 			own = scheduled

@@ -23,6 +23,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence/seal"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/peers"
+	"github.com/pharos-registry/pharos/service/base/store"
 )
 
 // Timeout is how long a client waits for the response to a backup request. The server does not
@@ -35,9 +36,8 @@ const maxManualBackups = 100
 
 // Options configures a Service.
 type Options struct {
-	Embedded, Rows *persistence.DB // the embedded and the config database; identical unless the latter is external
+	Embedded, Rows *store.Store // the embedded and the config database; identical unless the latter is external
 	Keys           *seal.Keyring
-	Current        func(context.Context) error // waits until writes from other nodes are visible
 	Store          Store
 	Temp           string       // scratch directory, emptied at startup
 	Peers          *peers.Nodes // nil on a standalone server
@@ -95,7 +95,7 @@ func (s *Service) writeBackup(ctx context.Context, w io.Writer) (time.Time, erro
 	}
 	defer s.writeLock.Release(1)
 	now := time.Now().UTC().Truncate(time.Millisecond)
-	if err := s.o.Current(ctx); err != nil {
+	if err := s.o.Embedded.Current(ctx); err != nil {
 		return now, err
 	}
 	dir, err := os.MkdirTemp(s.o.Temp, "backup-")
@@ -103,7 +103,7 @@ func (s *Service) writeBackup(ctx context.Context, w io.Writer) (time.Time, erro
 		return now, err
 	}
 	path := filepath.Join(dir, imageFile)
-	if err = persistence.WriteImage(ctx, path, s.o.Embedded, s.o.Rows); err == nil {
+	if err = persistence.WriteImage(ctx, path, s.o.Embedded.DB, s.o.Rows.DB); err == nil {
 		err = writeArchive(ctx, w, path, Manifest{Format: formatVersion, Created: now, Version: s.o.Version, Node: s.o.Node})
 	}
 	return now, errors.Join(err, os.RemoveAll(dir))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/operations/backup"
@@ -18,11 +19,11 @@ import (
 )
 
 // withBackups returns the restore service and the backup service of the first node.
-func withBackups(t *testing.T, c *st.Cluster, write config.Writer) (*restore.Service, *backup.Service) {
+func withBackups(t *testing.T, c *st.Cluster, write storetest.Commit) (*restore.Service, *backup.Service) {
 	t.Helper()
 	o, _ := options(c, 0, c.DB, write)
 	o.Naming = true
-	o.Backups = backup.New(backup.Options{Embedded: c.DB, Rows: c.DB, Current: current, Store: backup.Directory(t.TempDir()), Temp: t.TempDir(), Log: slog.New(slog.DiscardHandler)})
+	o.Backups = backup.New(backup.Options{Embedded: o.Embedded, Rows: o.Embedded, Store: backup.Directory(t.TempDir()), Temp: t.TempDir(), Log: slog.New(slog.DiscardHandler)})
 	t.Cleanup(func() { st.Must(t, o.Backups.Close()) })
 	return restore.New(o), o.Backups
 }

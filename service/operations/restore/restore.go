@@ -163,7 +163,7 @@ func (s *Service) resumeLegacyPlan(ctx context.Context, body []byte) (*config.Se
 	if err := json.Unmarshal(body, &p); err != nil {
 		return nil, err
 	}
-	now, err := s.readState(ctx, s.o.Embedded, s.o.Rows, p.Tenant)
+	now, err := s.readState(ctx, s.o.Embedded.DB, s.o.Rows.DB, p.Tenant)
 	if err != nil {
 		return nil, err
 	}
@@ -197,7 +197,7 @@ func (s *Service) buildChangeSet(ctx context.Context, p *restorePlan, secrets co
 			op, err = guard.ResolveOp(ctx, op)
 		}
 		if err == nil {
-			_, err = config.GatedWriter(s.o.Config)(set.Plan(ctx), op)
+			_, err = config.WriteGated(set.Plan(ctx), s.o.Config, op)
 		}
 		if _, refused := errors.AsType[persistence.Refusal](err); refused {
 			conflicts = append(conflicts, st.conflictMessage())
@@ -253,7 +253,7 @@ func (s *Service) finisher(beforeConfigs bool) func(context.Context, []byte, *co
 		if len(p.Steps) == 0 {
 			return nil
 		}
-		now, err := s.readState(ctx, s.o.Embedded, s.o.Rows, p.Tenant)
+		now, err := s.readState(ctx, s.o.Embedded.DB, s.o.Rows.DB, p.Tenant)
 		skipped := make([]string, len(p.Steps)) // the reason why each step was skipped, or ""
 		for next := 0; err == nil && next < len(p.Steps); {
 			g, ctx := errgroup.WithContext(ctx)
@@ -312,7 +312,7 @@ func (s *Service) clearAppliedSkips(ctx context.Context, p *restorePlan, skipped
 	if cmp.Or(skipped...) == "" {
 		return nil
 	}
-	now, err := s.readState(ctx, s.o.Embedded, s.o.Rows, p.Tenant)
+	now, err := s.readState(ctx, s.o.Embedded.DB, s.o.Rows.DB, p.Tenant)
 	for i := range p.Steps {
 		if err == nil && now[p.Steps[i].Key].digest == p.Steps[i].To {
 			skipped[i] = ""
@@ -332,9 +332,9 @@ func (s *Service) applyStep(ctx context.Context, st *step, currentDigest string)
 	case currentDigest != st.From:
 		return st.conflictMessage(), nil
 	case st.precedesConfigs():
-		_, err = s.o.WriteRows(ctx, op)
+		_, err = s.o.Rows.Write(ctx, op)
 	default:
-		_, err = s.o.WriteEmbedded(ctx, op)
+		_, err = s.o.Embedded.Write(ctx, op)
 	}
 	refusal, refused := errors.AsType[persistence.Refusal](err)
 	switch err = service.Stored(err); {

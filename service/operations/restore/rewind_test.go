@@ -16,6 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/service/operations/restore"
 	"github.com/pharos-registry/pharos/service/operations/transfer"
 
+	"github.com/pharos-registry/pharos/service/base/store"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/mariadb"
 )
@@ -29,7 +30,7 @@ func TestMigrationIsNotACreation(t *testing.T) {
 		row := func(op string, minute int) transfer.Version {
 			return transfer.Version{Op: op, Content: "v1", Modified: began.Add(time.Duration(minute) * time.Minute)}
 		}
-		server := transfer.Server{Rows: transfer.Rows{DB: c.DB}, Write: c.DB.Apply, Config: c.Nodes[0].Config, Gate: func(config.Key) error { return nil }}
+		server := transfer.Server{Store: store.Plain(c.DB), Embedded: store.Plain(c.DB), Config: c.Nodes[0].Config, Gate: func(config.Key) error { return nil }}
 		for name, history := range map[string][]transfer.Version{"bare": nil, "cut": {row("U", 20)}, "whole": {row("I", 10), row("U", 20)}} {
 			change := transfer.Change{Key: transfer.ConfigKey(st.Config("", name)), Record: transfer.Record{"content": "v2"}, Origin: "old", History: history}
 			st.Must(t, server.Put(t.Context(), change, config.Author{}))
@@ -57,12 +58,12 @@ func TestMigrationIntoOldSchemaIsNotACreation(t *testing.T) {
 	rows, _, err := tracker.Open(ctx, persistence.ExternalOptions{Sources: []jdbc.Source{{URL: set["db.url.0"], User: set["db.user.0"], Password: set["db.password.0"]}}})
 	st.Must(t, err)
 	t.Cleanup(func() { st.Must(t, rows.Close()) })
-	configs := config.New(config.Options{DB: rows.DB, Write: rows.Apply, Log: log, MaxContent: 1 << 20, SearchQueue: 1, SearchThreads: 1})
+	configs := config.New(config.Options{Store: store.Plain(rows.DB), Log: log, MaxContent: 1 << 20, SearchQueue: 1, SearchThreads: 1})
 	st.Must(t, configs.Load(ctx))
 	o, _ := options(st.New(t, 1), 0, rows.DB, rows.Apply)
 	m, q := restore.New(o), restore.Query{At: time.Now().Add(-time.Hour), Group: "G"}
 
-	server := transfer.Server{Rows: transfer.Rows{DB: rows.DB}, Write: rows.Apply, Config: configs, Gate: rejectGated}
+	server := transfer.Server{Store: store.Plain(rows.DB), Embedded: store.Plain(rows.DB), Config: configs, Gate: rejectGated}
 	change := transfer.Change{Key: transfer.ConfigKey(st.Config("", "moved")), Record: transfer.Record{"content": "v"}, Origin: "old"}
 	st.Must(t, server.Put(ctx, change, config.Author{}))
 	st.Must(t, configs.Publish(ctx, config.Publish{Key: st.Config("", "made"), Content: "v"}))

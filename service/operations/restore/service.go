@@ -14,6 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/governance/rollout"
 	"github.com/pharos-registry/pharos/service/namespace"
@@ -22,13 +23,11 @@ import (
 
 // Options configures a Service.
 type Options struct {
-	Backups                  *backup.Service
-	Config                   *config.Service // must have a journal
-	Embedded, Rows           *persistence.DB // the embedded and the config database; identical unless the latter is external
-	WriteEmbedded, WriteRows config.Writer
-	Records                  *records.Registry
-	Current                  func(context.Context) error // waits until writes from other nodes are visible
-	Rollouts                 *rollout.Service            // checks and previews service rollouts; may be nil
+	Backups        *backup.Service
+	Config         *config.Service // must have a journal
+	Embedded, Rows *store.Store    // the embedded and the config database; identical unless the latter is external
+	Records        *records.Registry
+	Rollouts       *rollout.Service // checks and previews service rollouts; may be nil
 
 	Configs, Naming            bool // which modules are enabled
 	RetentionDays, HistoryKeep int  // history retention limits: days, and rows per config
@@ -115,7 +114,7 @@ func (s *Service) withComparison(ctx context.Context, q *Query, fn func(*compari
 		return fn(c)
 	}
 	if q.Backup == "" {
-		return service.Stored(with(s.o.Rows))
+		return service.Stored(with(s.o.Rows.DB))
 	}
 	return service.Stored(s.o.Backups.Read(ctx, q.Backup, with))
 }
@@ -154,12 +153,12 @@ func (s *Service) checkQuery(ctx context.Context, q *Query) error {
 		return service.Errorf(service.BadParam, "history is retained for only %d days; specify a backup to restore an earlier state", s.o.RetentionDays).
 			Because("history_expired", "days", s.o.RetentionDays).At("at")
 	}
-	return s.o.Current(ctx)
+	return s.o.Embedded.Current(ctx)
 }
 
 func (s *Service) loadComparison(ctx context.Context, q *Query, past *persistence.DB) (c *comparison, err error) {
 	c = &comparison{pastDB: past, tenant: q.Tenant, named: q.Name != ""}
-	if c.presentState, err = s.readState(ctx, s.o.Embedded, s.o.Rows, q.Tenant); err != nil {
+	if c.presentState, err = s.readState(ctx, s.o.Embedded.DB, s.o.Rows.DB, q.Tenant); err != nil {
 		return nil, err
 	}
 	if q.Backup != "" {
@@ -168,7 +167,7 @@ func (s *Service) loadComparison(ctx context.Context, q *Query, past *persistenc
 	}
 	maps.DeleteFunc(c.presentState, func(k Key, _ item) bool { return k.Kind != kindConfig && k.Kind != kindNamespace })
 	c.pastState = maps.Clone(c.presentState)
-	rules, err := s.o.Embedded.Retentions(ctx)
+	rules, err := s.o.Embedded.DB.Retentions(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -301,7 +300,7 @@ func (s *Service) Item(ctx context.Context, q *Query, kind, part string, maskCon
 				Because("history_too_short", "name", q.Name).At("at")
 		}
 		if v.Past, err = version(c.pastState[k], c.pastDB); err == nil {
-			v.Present, err = version(c.presentState[k], s.o.Rows)
+			v.Present, err = version(c.presentState[k], s.o.Rows.DB)
 		}
 		return err
 	})

@@ -12,6 +12,8 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/store"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/operations/restore"
 	st "github.com/pharos-registry/pharos/service/servicetest"
@@ -28,16 +30,17 @@ func rejectGated(k config.Key) error {
 }
 
 // options returns the options of a node whose configs are in rows, and the node's change set journal.
-func options(c *st.Cluster, node int, rows *persistence.DB, write config.Writer) (restore.Options, *config.Applier) {
-	configs := config.New(config.Options{DB: rows, Write: write, Gate: rejectGated, Leads: func() bool { return node == 0 }, Log: slog.New(slog.DiscardHandler)})
-	journal := config.NewApplier(configs, config.Journal{DB: c.DB, Write: c.DB.Apply, Current: current, Peers: c.Nodes[node].Peers})
+func options(c *st.Cluster, node int, rows *persistence.DB, write storetest.Commit) (restore.Options, *config.Applier) {
+	embedded, main := store.Plain(c.DB).WithBarrier(current), storetest.New(rows, write)
+	configs := config.New(config.Options{Store: main, Gate: rejectGated, Leads: func() bool { return node == 0 }, Log: slog.New(slog.DiscardHandler)})
+	journal := config.NewApplier(configs, config.Journal{Store: embedded, Peers: c.Nodes[node].Peers})
 	return restore.Options{
-		Config: configs, Embedded: c.DB, Rows: rows, WriteEmbedded: c.DB.Apply, WriteRows: write, Current: current,
+		Config: configs, Embedded: embedded, Rows: main,
 		Configs: true, RetentionDays: 1, HistoryKeep: 6,
 	}, journal
 }
 
-func newService(c *st.Cluster, node int, write config.Writer) *restore.Service {
+func newService(c *st.Cluster, node int, write storetest.Commit) *restore.Service {
 	o, _ := options(c, node, c.DB, write)
 	return restore.New(o)
 }

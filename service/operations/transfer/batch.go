@@ -90,12 +90,12 @@ func (s *Server) Histories(ctx context.Context, keys []Key) ([]Item, error) {
 	if err = cmp.Or(err, s.ensureCurrent(ctx)); err != nil {
 		return nil, err
 	}
-	histories, err := s.Rows.DB.Histories(ctx, configKeys, MaxVersions, MaxBatchBytes)
+	histories, err := s.Store.DB.Histories(ctx, configKeys, MaxVersions, MaxBatchBytes)
 	if err != nil {
 		return nil, service.Stored(err)
 	}
 	if len(histories) == 0 { // the first history does not fit in one read
-		all, err := s.Rows.History(ctx, keys[0])
+		all, err := s.rows().History(ctx, keys[0])
 		return []Item{s.historyItem(ctx, keys[0], all, err)}, nil
 	}
 	items := make([]Item, len(histories))
@@ -204,8 +204,8 @@ func (s *Server) importHistories(ctx context.Context, changes []Change, rejectio
 	}
 	g, running := errgroup.WithContext(ctx)
 	g.SetLimit(maxEmbeddedWrites)
-	if s.Rows.DB.Shared() && len(all) > 1 {
-		_, err := s.Write(ctx, all)
+	if s.Store.DB.Shared() && len(all) > 1 {
+		_, err := s.Store.Write(ctx, all)
 		if err = service.Stored(err); err == nil || service.Is(err, service.Unavailable) {
 			return err
 		}
@@ -213,7 +213,7 @@ func (s *Server) importHistories(ctx context.Context, changes []Change, rejectio
 	}
 	for at, op := range all {
 		g.Go(func() error {
-			_, err := s.Write(running, op)
+			_, err := s.Store.Write(running, op)
 			if errors.Is(err, persistence.ErrExists) {
 				return nil
 			}

@@ -24,10 +24,7 @@ func (k Key) recordKey() records.Key {
 }
 
 func (s *Server) ensureRecordsCurrent(ctx context.Context) error {
-	if s.CurrentRecords == nil {
-		return nil
-	}
-	return s.CurrentRecords(ctx)
+	return s.Embedded.Current(ctx)
 }
 
 // ListRecords lists the records that can be replicated, such as catalog entries and

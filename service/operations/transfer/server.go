@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -24,23 +25,23 @@ const MaxOrigin = 100
 // Server reads and writes this server's records. It excludes services and instances, for which the
 // Nacos API is sufficient.
 type Server struct {
-	Rows           Rows
-	Write          func(context.Context, persistence.Op) (persistence.Result, error)
-	Gate           func(config.Key) error      // rejects a config that requires approval, before its history is written
-	Current        func(context.Context) error // waits for the writes of other nodes; may be nil
-	CurrentRecords func(context.Context) error // waits for other nodes' writes to Records, which are always in the embedded database; may be nil
-	Config         *config.Service             // Config and Naming are nil if disabled
-	Naming         *naming.Service
-	Spaces         *namespace.Service // the namespace service
-	Auth           *auth.Service
-	Records        *records.Registry
+	Store    *store.Store           // stores configs, namespaces and users
+	Embedded *store.Store           // stores Records
+	Gate     func(config.Key) error // rejects a config that requires approval, before its history is written
+	Config   *config.Service        // Config and Naming are nil if disabled
+	Naming   *naming.Service
+	Spaces   *namespace.Service // the namespace service
+	Auth     *auth.Service
+	Records  *records.Registry
 
 	Identity func(context.Context) (persistence.Identity, error) // identifies this server's data stores; may be nil
 }
 
+func (s *Server) rows() Rows { return Rows{DB: s.Store.DB} }
+
 // Namespaces lists the namespaces that are declared or in use.
 func (s *Server) Namespaces(ctx context.Context) ([]string, error) {
-	stored, err := s.Rows.Namespaces(ctx)
+	stored, err := s.rows().Namespaces(ctx)
 	all := map[string]bool{"": true}
 	for _, id := range stored {
 		all[id] = true
@@ -69,7 +70,7 @@ func (s *Server) List(ctx context.Context, knownChecksum string) (l Listing, err
 	if err := s.ensureCurrent(ctx); err != nil {
 		return l, err
 	}
-	if l.Entries, err = s.Rows.listNamespacesAndAccounts(ctx); err != nil {
+	if l.Entries, err = s.rows().listNamespacesAndAccounts(ctx); err != nil {
 		return l, service.Stored(err)
 	}
 	if s.Identity != nil {
@@ -114,11 +115,11 @@ func appendConfigs(all []Entry, cache *config.Cache) []Entry {
 // ensureCurrent waits until the writes of other nodes are visible. It fails if reads could be
 // stale, because there is no leader or the database is unreachable.
 func (s *Server) ensureCurrent(ctx context.Context) error {
-	if s.Current == nil {
-		_, err := s.Rows.DB.LastHistory(ctx)
+	if !s.Store.HasBarrier() {
+		_, err := s.Store.DB.LastHistory(ctx)
 		return service.Stored(err)
 	}
-	return s.Current(ctx)
+	return s.Store.Current(ctx)
 }
 
 func (s *Server) checkKey(k Key) error {
@@ -145,7 +146,7 @@ func (s *Server) Get(ctx context.Context, k Key) (Record, error) {
 	if k.Kind == Governing {
 		return s.getRecord(ctx, k)
 	}
-	r, err := s.Rows.Get(ctx, k)
+	r, err := s.rows().Get(ctx, k)
 	delete(r, "hash")
 	return r, service.Stored(err)
 }
@@ -155,7 +156,7 @@ func (s *Server) History(ctx context.Context, k Key) ([]Version, error) {
 	if err := cmp.Or(s.checkKey(k.As(Config, "")), s.ensureCurrent(ctx)); err != nil {
 		return nil, err
 	}
-	all, err := s.Rows.History(ctx, k)
+	all, err := s.rows().History(ctx, k)
 	return s.withoutDeletedNamespace(ctx, k, all), service.Stored(err)
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/base/store/storetest"
 )
 
 // TestLockout runs scripts on two nodes, with a limit of three failures and a lockout of ten minutes.
@@ -75,12 +76,12 @@ func runScript(t *testing.T, script string) {
 	var down, parted atomic.Bool
 	var running sync.Map // *Store → context.CancelFunc
 	open := func() *Store {
-		s, err := Open(ctx, records.Store{DB: db, Log: slog.New(slog.DiscardHandler), Write: func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+		s, err := Open(ctx, records.Store{Log: slog.New(slog.DiscardHandler), Store: storetest.New(db, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 			if down.Load() {
 				return persistence.Result{}, persistence.ErrUnavailable
 			}
 			return db.Apply(ctx, op)
-		}})
+		})})
 		must(err)
 		ctx, stop := context.WithCancel(ctx)
 		running.Store(s, stop)

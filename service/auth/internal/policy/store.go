@@ -66,7 +66,7 @@ type Store struct {
 // Open loads the policy.
 func Open(ctx context.Context, from records.Store) (*Store, error) {
 	s := &Store{log: from.Log, wake: make(service.Signal, 1), usageDue: make(service.Signal, 1), pending: map[string]*attempts{}, guesses: guessTable{}}
-	if from.DB == nil {
+	if from.Store == nil {
 		return s, nil
 	}
 	s.rules = declare(from, "login policy", "login policies", 1, func(records.Key, *storedRules) { s.changes.Add(1) })

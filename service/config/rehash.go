@@ -1,4 +1,4 @@
-package node
+package config
 
 import (
 	"context"
@@ -14,28 +14,22 @@ const rehashRetryInterval = 5 * time.Second
 // contentDigestVersion returns the first LogVersion of the releases that compute MD5s from content.
 func contentDigestVersion() int { return persistence.Since(persistence.CorrectDigests{}) }
 
-// rehashEmbedded corrects the MD5s that earlier releases stored in the embedded database. In a
+// Rehash corrects the MD5s that earlier releases stored in the embedded database. In a
 // cluster, the leader does this once all members are upgraded. It runs until ctx is canceled.
-func (p *configPart) rehashEmbedded(ctx context.Context) error {
-	db := p.store.embeddedDB
-	if db != p.store.mainDB {
+func (s *Service) Rehash(ctx context.Context) error {
+	if s.o.Shared {
 		return nil
 	}
 	done := false
-	loop := service.LeaderLoop{Name: "config MD5 correction", Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, Every: rehashRetryInterval, Log: p.env.log}
+	loop := service.LeaderLoop{Name: "config MD5 correction", Leads: s.o.Leads, Elected: s.o.Elected, Every: rehashRetryInterval, Log: s.o.Log}
 	return loop.Run(ctx, func(ctx context.Context) error {
-		if done {
+		if done || !s.o.Store.Supports(contentDigestVersion()) {
 			return nil
 		}
-		if barrier := p.store.readBarrier(db); barrier != nil {
-			if p.cluster.members.View().LogVersion() < contentDigestVersion() {
-				return nil
-			}
-			if err := barrier(ctx); err != nil {
-				return err
-			}
+		if err := s.o.Store.Current(ctx); err != nil {
+			return err
 		}
-		err := db.Rehash(ctx, p.store.writer(db))
+		err := s.db.Rehash(ctx, s.o.Store.Write)
 		done = err == nil
 		return err
 	})
