@@ -124,8 +124,7 @@ func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart
 // openMCP builds the MCP registry, which requires both naming and config.
 func (p *governancePart) openMCP(tombstones *namespace.Tombstones) {
 	if p.env.settings.Server.HasNaming() && p.env.settings.Server.HasConfig() {
-		p.mcp = mcp.New(p.deps.config, p.deps.naming)
-		p.mcp.Namespaces = tombstones
+		p.mcp = mcp.New(p.deps.config, p.deps.naming, tombstones)
 	}
 }
 

@@ -11,11 +11,13 @@ import (
 
 // buildConsole builds the console's bulk actions and live updates.
 func (n *Node) buildConsole() {
-	n.operations.bulkActions = bulk.NewActs(n.operations.enabled.config, n.operations.enabled.listeners, n.operations.enabled.naming, func(ip string, port uint16) bool {
-		return n.naming.ownerAddress(naming.Address(ip, port)) == n.cluster.ops.Address()
+	n.operations.bulkActions = bulk.NewActs(bulk.Options{
+		Config: n.operations.enabled.config, Listeners: n.operations.enabled.listeners, Naming: n.operations.enabled.naming,
+		Peers: n.cluster.allNodes, Subscribers: n.governance.sla.Subscribers,
+		IsOwner: func(ip string, port uint16) bool {
+			return n.naming.ownerAddress(naming.Address(ip, port)) == n.cluster.ops.Address()
+		},
 	})
-	n.operations.bulkActions.Subscribers = n.governance.sla.Subscribers
-	n.operations.bulkActions.SharePlans(n.cluster.allNodes)
 	o := live.Options{
 		Nodes: n.operations.nodes, Peers: n.cluster.allNodes, Config: n.operations.enabled.config,
 		Naming: n.operations.enabled.naming, Auth: n.auth.service, Namespaces: n.operations.namespaces,

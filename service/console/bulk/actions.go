@@ -68,17 +68,31 @@ type Acts struct {
 	naming    *naming.Service
 	isOwner   func(ip string, port uint16) bool
 	plans     *Plans[Act]
-	holders   *peers.Query[planKey, bool] // nil until SharePlans is called
+	holders   *peers.Query[planKey, bool] // nil without Options.Peers
+
+	clusterSubscribers func(context.Context, []naming.Key) (map[naming.Key]int, []peers.Answer)
+}
+
+// Options configures an Acts.
+type Options struct {
+	Config    *config.Service // nil if the feature is disabled, as are Listeners and Naming
+	Listeners *listeners.Service
+	Naming    *naming.Service
+	IsOwner   func(ip string, port uint16) bool // reports whether this node is the owner of the client at an address
+	Peers     *peers.Nodes                      // lets the nodes locate each other's plans; may be nil
 
 	// Subscribers counts the subscribers of services on all nodes. If it is nil, plans count only
 	// the subscribers on this node.
 	Subscribers func(context.Context, []naming.Key) (map[naming.Key]int, []peers.Answer)
 }
 
-// NewActs returns an Acts with no plans. Pass nil for a service that is disabled. The isOwner
-// function reports whether this node is the owner of the client at an address.
-func NewActs(c *config.Service, l *listeners.Service, n *naming.Service, isOwner func(ip string, port uint16) bool) *Acts {
-	return &Acts{config: c, listeners: l, naming: n, isOwner: isOwner, plans: New[Act]()}
+// NewActs returns an Acts with no plans.
+func NewActs(o Options) *Acts {
+	a := &Acts{config: o.Config, listeners: o.Listeners, naming: o.Naming, isOwner: o.IsOwner, plans: New[Act](), clusterSubscribers: o.Subscribers}
+	if o.Peers != nil {
+		a.holders = peers.NewQuery(o.Peers, rpcHolds, a.holds)
+	}
+	return a
 }
 
 // planner holds the state that the actions of one plan share during planning.

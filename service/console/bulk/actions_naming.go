@@ -235,8 +235,8 @@ func (a *Acts) countSubscribers(ctx context.Context, acts []Act) map[naming.Key]
 			counts[e.key] = a.naming.SubscriberCount(e.key)
 		}
 	}
-	if a.Subscribers != nil {
-		counts, _ = a.Subscribers(ctx, keys) // an unreachable node must not block the plan
+	if a.clusterSubscribers != nil {
+		counts, _ = a.clusterSubscribers(ctx, keys) // an unreachable node must not block the plan
 	}
 	return counts
 }

@@ -29,7 +29,8 @@ func newOperator(t *testing.T, c *servicetest.Cluster, actor auth.Viewer) operat
 		return c.Auth.Authorize(*actor.User, r, do)
 	}
 	owns := func(ip string, _ uint16) bool { return ip != "remote" }
-	return operator{t, bulk.NewActs(n.Config, n.Listeners, n.Naming, owns), &bulk.Actor{Viewer: actor, Secrets: c.Masker.Viewer(actor.Allows, false), May: may}}
+	acts := bulk.NewActs(bulk.Options{Config: n.Config, Listeners: n.Listeners, Naming: n.Naming, IsOwner: owns})
+	return operator{t, acts, &bulk.Actor{Viewer: actor, Secrets: c.Masker.Viewer(actor.Allows, false), May: may}}
 }
 
 // plan plans actions, and checks the effect and warnings of each.

@@ -16,12 +16,6 @@ type planKey struct {
 	ID   string `json:"id"`
 }
 
-// SharePlans lets the nodes of a cluster locate each other's plans. Call it before the node starts
-// serving.
-func (a *Acts) SharePlans(nodes *peers.Nodes) {
-	a.holders = peers.NewQuery(nodes, rpcHolds, a.holds)
-}
-
 func (a *Acts) holds(k planKey) bool {
 	_, err := a.plans.Get(k.User, k.ID)
 	return err == nil

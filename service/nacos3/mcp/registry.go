@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/mask"
+	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -22,17 +23,13 @@ type Registry struct {
 	configs *config.Service
 	naming  *naming.Service
 
-	switches *switchTimes
-	// Namespaces, if not nil, may reject the namespace of a new server. Set it before the node
-	// serves requests.
-	Namespaces interface {
-		CheckNotDeleted(ctx context.Context, id string) error
-	}
+	switches   *switchTimes
+	tombstones *namespace.Tombstones // rejects a new server in a deleted namespace
 }
 
 // New returns a Registry. Call it before the node serves requests.
-func New(configs *config.Service, services *naming.Service) *Registry {
-	r := &Registry{configs: configs, naming: services, switches: &switchTimes{}}
+func New(configs *config.Service, services *naming.Service, tombstones *namespace.Tombstones) *Registry {
+	r := &Registry{configs: configs, naming: services, switches: &switchTimes{}, tombstones: tombstones}
 	configs.Finish(changeKind, config.Finisher{Before: r.checkUnchanged, After: r.applyEndpoints, Derive: r.deriveMoves})
 	return r
 }

@@ -149,10 +149,8 @@ func (r *Registry) save(ctx context.Context, q *Request, p *spec, mark marking, 
 }
 
 func (c *change) create(ctx context.Context, q *Request, p *spec, id string) error {
-	if c.Namespaces != nil {
-		if err := c.Namespaces.CheckNotDeleted(ctx, q.namespace()); err != nil {
-			return err
-		}
+	if err := c.tombstones.CheckNotDeleted(ctx, q.namespace()); err != nil {
+		return err
 	}
 	id = cmp.Or(id, newID())
 	switch _, total := c.scan(ctx, q.Name); {
