@@ -19,14 +19,15 @@ import (
 
 // openHealthChecks builds the scheduler that probes persistent instances.
 func (p *namingPart) openHealthChecks() {
+	registry := health.Registry{Naming: p.service}
 	probes := p.env.inputs.probes
 	checksTotal := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "pharos_checks_total", Help: "Total instance health checks, by type and result: passed, failed, no_answer or not_checked.",
 	}, []string{"type", "result"})
 	checks := health.New(health.Options{
 		Made:     func(kind, result string) { checksTotal.WithLabelValues(kind, result).Inc() },
-		Services: p.checkedServices,
-		Targets:  p.healthTargets,
+		Services: registry.Services,
+		Targets:  registry.Targets,
 		Report: func(ctx context.Context, t health.Target, healthy bool) error {
 			// Record how long it took to detect a failure.
 			_, failingSince := p.healthChecks.Cause(t.Key, t.IP, t.Port, healthy)
@@ -36,7 +37,7 @@ func (p *namingPart) openHealthChecks() {
 			return p.service.SetHealth(ctx, naming.Key(t.Key), t.IP, t.Port, healthy)
 		},
 		Owns:     p.ownsHealthCheck,
-		Switches: p.healthSwitches,
+		Switches: registry.Switches,
 		Probes:   probes,
 		Log:      p.env.log,
 	})
@@ -106,53 +107,4 @@ func newProbes(e *env) (map[string]health.Probe, error) {
 		probes[health.Custom] = custom
 	}
 	return probes, nil
-}
-
-// checkedServices yields each service that has persistent instances.
-func (p *namingPart) checkedServices(yield func(health.Key) bool) {
-	last := health.Key{}
-	for t := range p.service.Targets {
-		k := health.Key(t.Key)
-		if k != last && !yield(k) {
-			return
-		}
-		last = k
-	}
-}
-
-// healthTargets returns the health check targets for the persistent instances of a service.
-func (p *namingPart) healthTargets(k health.Key) []health.Target {
-	v := p.service.View(naming.Key(k))
-	if v.Ephemeral {
-		return nil
-	}
-	targets := make([]health.Target, 0, len(v.Instances))
-	for _, in := range v.Instances {
-		if in.Ephemeral {
-			continue
-		}
-		c, _ := v.Meta.Cluster(in.Cluster)
-		port := int(in.Port)
-		if !c.UseInstancePort {
-			port = c.CheckPort
-		}
-		targets = append(targets, health.Target{
-			Key: k, IP: in.IP, Port: in.Port, Cluster: in.Cluster, Healthy: in.Healthy,
-			Type: c.Checker.Type, Address: health.Address(in.IP, port),
-			Path: c.Checker.Path, Headers: c.Checker.Headers,
-			User: c.Checker.User, Pwd: c.Checker.Pwd, Cmd: c.Checker.Cmd,
-		})
-	}
-	return targets
-}
-
-func (p *namingPart) healthSwitches() health.Switches {
-	sw := p.service.Switches()
-	params := func(hp naming.HealthParams) health.Params {
-		return health.Params{Max: hp.Max, Min: hp.Min, Factor: float64(hp.Factor)}
-	}
-	return health.Switches{
-		Check: sw.Check, Times: sw.CheckTimes,
-		TCP: params(sw.TCPHealth), HTTP: params(sw.HTTPHealth), MySQL: params(sw.MySQLHealth),
-	}
 }

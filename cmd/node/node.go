@@ -22,6 +22,7 @@ import (
 	"github.com/pharos-registry/pharos/service/governance/usage"
 	"github.com/pharos-registry/pharos/service/monitoring/detect"
 	"github.com/pharos-registry/pharos/service/namespace"
+	"github.com/pharos-registry/pharos/service/naming/health"
 )
 
 // Options holds the dependencies that the caller of New provides.
@@ -186,7 +187,7 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 		return err
 	}
 	if n.dns, err = newDNS(ctx, e, store, c, dnsDeps{
-		naming: n.naming.service, intentions: n.naming.intentions, queries: n.queries, healthSwitches: n.naming.healthSwitches,
+		naming: n.naming.service, intentions: n.naming.intentions, queries: n.queries, healthSwitches: health.Registry{Naming: n.naming.service}.Switches,
 	}); err != nil {
 		return err
 	}
