@@ -37,6 +37,10 @@
 // (http_*.go). The change history and the namespace service are built earlier, because the alarmPart
 // reads the history.
 //
+// The rules that connect services are in their areas. Alarm sources are in service/monitoring/detect,
+// and the doctor's checks of this node are in service/monitoring/selfcheck, which nodeFacts supplies
+// with the state of the parts. Only preflight creates findings in this package.
+//
 // # Cycles
 //
 // A few dependencies are cyclic. Some are functions that resolve their target at call time: the
