@@ -244,7 +244,7 @@ fix: $(LINT) ui/node_modules/.stamp ## fix formatting and lint errors, and regen
 	$(LINT) run --fix ./...
 	go mod tidy
 	go test ./cmd/settings -run TestDocumentation -update
-	go test ./cmd/node -run 'Test(Metrics|Readiness)Reference' -update
+	go test ./cmd/node ./consistency/readiness -run 'Test(Metrics|Readiness)Reference' -update
 	go test ./cmd/pharos ./controller/openapi ./service/monitoring/alarm ./service/monitoring/doctor -run '^TestReference$$' -update
 	go test ./test/doctor -run TestRulesFollowTheConditions -update
 	go test ./service/monitoring/alarm ./service/monitoring/doctor -run TestReference -update

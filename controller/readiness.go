@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/pharos-registry/pharos/consistency/readiness"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 )
@@ -42,7 +43,7 @@ func (a *API) requireReady() middleware.Middleware {
 }
 
 func toUnavailable(reason error) error {
-	if _, ok := errors.AsType[middleware.StartingError](reason); ok {
+	if _, ok := errors.AsType[readiness.StartingError](reason); ok {
 		return service.Wrap(service.Unavailable, reason, "server is STARTING now, please try again later!")
 	}
 	return service.Wrap(service.Unavailable, reason, "send the request to another node: "+reason.Error())

@@ -11,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/backlog"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/consistency/readiness"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -27,7 +28,7 @@ const (
 type Relay struct {
 	members   *cluster.Membership
 	stream    *peer.Stream
-	readiness Readiness
+	readiness *readiness.Tracker
 	backlog   *backlog.Backlog
 	log       *slog.Logger
 
@@ -38,8 +39,8 @@ type Relay struct {
 }
 
 // NewRelay returns a Relay. Call it before p runs.
-func NewRelay(members *cluster.Membership, p *peer.Node, readiness Readiness, b *backlog.Backlog, log *slog.Logger) *Relay {
-	return &Relay{members: members, stream: p.Stream(relayStream), readiness: readiness, backlog: b, log: log, links: map[string]*relayLink{}}
+func NewRelay(members *cluster.Membership, p *peer.Node, ready *readiness.Tracker, b *backlog.Backlog, log *slog.Logger) *Relay {
+	return &Relay{members: members, stream: p.Stream(relayStream), readiness: ready, backlog: b, log: log, links: map[string]*relayLink{}}
 }
 
 // ToHolder returns the middleware that relays a request to the node that its route's Holder names.

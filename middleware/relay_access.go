@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/pharos-registry/pharos/consistency/backlog"
+	"github.com/pharos-registry/pharos/consistency/readiness"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -35,7 +36,7 @@ func (rl *Relay) isDeniedElsewhere(q *Request) bool {
 	ctx, cancel := context.WithTimeout(q.Context(), backlog.Limit)
 	defer cancel()
 	e := newEnvelope(q, q.guard, forAccessCheck)
-	e.needs = Impaired
+	e.needs = readiness.Impaired
 	for _, node := range rl.responsivePeers() {
 		w := statusRecorder{header: http.Header{}}
 		if rl.send(&w, q.cloneWithCredentials().WithContext(ctx), e, node, substituteAcceptTimeout) == nil {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/consistency/readiness"
 	"github.com/pharos-registry/pharos/middleware/conn"
 )
 
@@ -52,7 +53,7 @@ const (
 // receipt is what the receiver knows about a relayed request.
 type receipt struct {
 	reason  relayReason
-	needs   Fitness
+	needs   readiness.Fitness
 	arrived time.Time // at the first node
 }
 
@@ -114,7 +115,7 @@ func openEnvelope(r *http.Request) (*http.Request, bool) {
 	needs, _ := strconv.Atoi(e.Get("needs")) // Both are optional.
 	age, _ := time.ParseDuration(e.Get("age"))
 	ctx := conn.WithOwner(r.Context(), conn.Owner(e.Get("owner")))
-	r = r.WithContext(context.WithValue(ctx, receiptKey{}, receipt{relayReason(e.Get("reason")), Fitness(needs), time.Now().Add(-age)}))
+	r = r.WithContext(context.WithValue(ctx, receiptKey{}, receipt{relayReason(e.Get("reason")), readiness.Fitness(needs), time.Now().Add(-age)}))
 	r.Header.Del(headerEnvelope)
 	r.RemoteAddr, r.Host = e.Get("remote"), e.Get("host")
 	r.Proto, r.ProtoMajor, r.ProtoMinor = e.Get("proto"), major, minor
@@ -142,11 +143,11 @@ func (rl *Relay) receive(w http.ResponseWriter, r *http.Request, h http.Handler)
 	}
 	sender, _ := r.Context().Value(senderKey{}).(peer.Ident)
 	if offer := receiptOf(r.Context()); offer.reason != forHolder {
-		fitness := Unready
+		fitness := readiness.Unready
 		if rl.readiness.CanSubstitute(sender.ID, sender.Member, offer.reason != forEmptyNode) {
 			fitness = rl.readiness.Fitness()
 		}
-		if fitness == Unready || fitness < offer.needs {
+		if fitness == readiness.Unready || fitness < offer.needs {
 			w.Header().Set(headerFitness, strconv.Itoa(int(fitness)))
 			w.WriteHeader(http.StatusMisdirectedRequest)
 			return

@@ -14,6 +14,7 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/consistency/readiness"
 	"github.com/pharos-registry/pharos/service/base/egress"
 )
 
@@ -39,7 +40,7 @@ const (
 var errNotRelayed = errors.New("the request was not sent")
 
 // declinedError says that a node has declined a request, and how fit that node is.
-type declinedError struct{ fitness Fitness }
+type declinedError struct{ fitness readiness.Fitness }
 
 func (declinedError) Error() string { return "the node declined the request" }
 
@@ -49,7 +50,7 @@ type clientBodyError struct{ error }
 // decline records that a node has not accepted an offer.
 type decline struct {
 	at      time.Time
-	fitness Fitness
+	fitness readiness.Fitness
 }
 
 // relayLink is the connection to one node, which all relayed requests share.
@@ -60,11 +61,11 @@ type relayLink struct {
 }
 
 // justDeclined returns the node's fitness, if the node has declined an offer within declinePause.
-func (l *relayLink) justDeclined() (Fitness, bool) {
+func (l *relayLink) justDeclined() (readiness.Fitness, bool) {
 	if d := l.declined.Load(); d != nil && time.Since(d.at) < declinePause {
 		return d.fitness, true
 	}
-	return Unready, false
+	return readiness.Unready, false
 }
 
 func (rl *Relay) linkTo(node string) *relayLink {
@@ -196,7 +197,7 @@ func (rl *Relay) send(w http.ResponseWriter, r *http.Request, e envelope, node s
 	if body.withdraw() {
 		if err == nil {
 			fitness, _ := strconv.Atoi(resp.Header.Get(headerFitness))
-			err = declinedError{Fitness(fitness)}
+			err = declinedError{readiness.Fitness(fitness)}
 		}
 		return errors.Join(errNotRelayed, err)
 	}

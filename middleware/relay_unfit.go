@@ -11,6 +11,7 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/backlog"
 	"github.com/pharos-registry/pharos/consistency/cluster"
+	"github.com/pharos-registry/pharos/consistency/readiness"
 	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/service"
 )
@@ -24,42 +25,6 @@ const (
 	// holdInterval is how often a held request is reconsidered.
 	holdInterval = 20 * time.Millisecond
 )
-
-// Fitness says how well a node can serve clients. A node relays requests only to a fitter node. Nodes
-// exchange these values.
-type Fitness int
-
-// The levels of fitness, from worst to best.
-const (
-	Unready  Fitness = iota // the node rejects requests
-	Overdue                 // it has long been unable to apply a change, or cannot reach a quorum
-	Behind                  // it is about to apply a change
-	Impaired                // it has all changes that it knows of, but its disk or its database fails
-	Healthy
-)
-
-// StartingError is the reason why a node that is starting does not serve a module yet.
-type StartingError string
-
-func (e StartingError) Error() string { return string(e) }
-
-// Readiness tells a Relay whether this node can serve clients. Its methods must be cheap.
-type Readiness interface {
-	// NeedsSubstitute reports whether a fitter node should serve this node's clients.
-	NeedsSubstitute() bool
-	// Fitness returns this node's fitness.
-	Fitness() Fitness
-	// IsAboutToServe reports whether this node rejects the requests of a module now, but is making
-	// progress in its startup.
-	IsAboutToServe(Module) bool
-	// HasLog reports whether this node started with the Raft log of an earlier run.
-	HasLog() bool
-	// CanSubstitute reports whether this node may serve the clients of another node. The arguments are
-	// that node's ID, its address, and its result of HasLog.
-	CanSubstitute(id, addr string, hasLog bool) bool
-	// CountIfStale is called when this node handles a request although it needs a substitute.
-	CountIfStale()
-}
 
 // HoldLeft returns how much longer the response can wait for other nodes before an SDK may give up. For a
 // relayed request, the time counts from its arrival at the first node.
@@ -108,7 +73,7 @@ func (rl *Relay) relayOrHandle(q *Request, next Handler, closing <-chan struct{}
 // handleLocally handles a request that no fitter node serves.
 func (rl *Relay) handleLocally(q *Request, next Handler) (any, error) {
 	if reasonOf(q.Context()) != forHolder { // no node has a newer copy of the state that this node holds
-		rl.readiness.CountIfStale()
+		rl.readiness.CountIfStale(readiness.HTTP)
 	}
 	return next(q)
 }
@@ -120,7 +85,7 @@ func (rl *Relay) waitsForOwnCopy(q *Request) bool {
 		rl.awaitBacklog(q, backlog.Limit)
 		return true
 	}
-	return rl.readiness.Fitness() == Behind && rl.awaitBacklog(q, backlog.Patience)
+	return rl.readiness.Fitness() == readiness.Behind && rl.awaitBacklog(q, backlog.Patience)
 }
 
 // awaitBacklog is [backlog.Backlog.Await] within the time that q has left.
@@ -169,13 +134,13 @@ func (rl *Relay) relayOrHold(q *Request, g *Guard, closing <-chan struct{}) (any
 }
 
 // hold waits for this node after no other node has accepted q, and reports whether to offer q again.
-func (rl *Relay) hold(ctx context.Context, q *Request, own Fitness) bool {
+func (rl *Relay) hold(ctx context.Context, q *Request, own readiness.Fitness) bool {
 	switch {
 	case q.HoldLeft() <= 0 || ctx.Err() != nil:
 		return false
-	case own == Behind:
+	case own == readiness.Behind:
 		return !rl.awaitBacklog(q, backlog.Limit) //nolint:contextcheck // q carries its context
-	case !rl.readiness.IsAboutToServe(q.Route.Module):
+	case !rl.isAboutToServe(q.Route.Module):
 		return false
 	}
 	select {
@@ -187,12 +152,12 @@ func (rl *Relay) hold(ctx context.Context, q *Request, own Fitness) bool {
 
 // offer sends q to a healthy node, or else to the fittest node that is fitter than own, and returns that
 // node. It returns errNotRelayed if there is none.
-func (rl *Relay) offer(ctx context.Context, q *Request, g *Guard, own Fitness) (node string, err error) {
+func (rl *Relay) offer(ctx context.Context, q *Request, g *Guard, own readiness.Fitness) (node string, err error) {
 	e := newEnvelope(q, g, forEmptyNode) //nolint:contextcheck // q carries its context
 	if rl.readiness.HasLog() {
 		e.reason = forUnreadyNode
 	}
-	offerTo := func(node string, needs Fitness) error {
+	offerTo := func(node string, needs readiness.Fitness) error {
 		timeout := min(substituteAcceptTimeout, q.HoldLeft())
 		if timeout <= 0 {
 			return errNotRelayed
@@ -205,10 +170,10 @@ func (rl *Relay) offer(ctx context.Context, q *Request, g *Guard, own Fitness) (
 		}
 		return err
 	}
-	nodes, fitness := rl.responsivePeers(), map[string]Fitness{}
+	nodes, fitness := rl.responsivePeers(), map[string]readiness.Fitness{}
 	for _, node := range nodes {
 		if _, ok := rl.linkTo(node).justDeclined(); !ok {
-			if err := offerTo(node, Healthy); !errors.Is(err, errNotRelayed) {
+			if err := offerTo(node, readiness.Healthy); !errors.Is(err, errNotRelayed) {
 				return node, err
 			}
 		}
@@ -241,4 +206,13 @@ func (rl *Relay) responsivePeers() (nodes []string) {
 // TryAgain is the value of Route.Interrupted for a route whose clients repeat a failed request.
 func TryAgain(*Request) (any, error) {
 	return nil, service.Errorf(service.Unavailable, "this node is shutting down; try again")
+}
+
+// isAboutToServe reports whether this node rejects the requests of m now, but is making progress in its
+// startup. Like Config, Core needs the whole startup.
+func (rl *Relay) isAboutToServe(m Module) bool {
+	if m == Naming {
+		return rl.readiness.IsAboutToServeDiscovery()
+	}
+	return rl.readiness.IsAboutToServeConfigs()
 }

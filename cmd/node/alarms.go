@@ -88,7 +88,7 @@ func (p *alarmPart) open(ctx context.Context) (err error) {
 	p.service.Watch(p.deps.workflows.StuckChangeSets)
 	p.service.Watch(func() []alarm.Finding { return detect.StalledSyncs(p.deps.naming) })
 	p.service.Watch(func() []alarm.Finding {
-		return detect.StaleResponses(p.cluster.allNodes.Self(), p.cluster.stale != nil && p.cluster.stale.isRecent())
+		return detect.StaleResponses(p.cluster.allNodes.Self(), p.cluster.readiness.HasJustServedStale())
 	})
 	p.service.Watch(func() []alarm.Finding { return alarm.ExpiringTokens(p.deps.auth.NamedTokens(nil)) })
 	p.env.loops = append(p.env.loops, p.service.Run, p.service.NotifyChanges)

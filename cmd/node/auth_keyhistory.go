@@ -96,7 +96,7 @@ func exchangeRetiredKeys(p *clusterPart) (incomplete func() bool) {
 	}
 	isIncomplete := func() bool {
 		keys := history.State()
-		return !p.hasStoredData() || (keys.OldIsGenerated && keys.Old == "")
+		return !p.readiness.HasStoredData() || (keys.OldIsGenerated && keys.Old == "")
 	}
 	if history.Source() != keyhistory.Derived {
 		return isIncomplete
@@ -106,7 +106,7 @@ func exchangeRetiredKeys(p *clusterPart) (incomplete func() bool) {
 	p.env.clusterLoops = append(p.env.clusterLoops, x.run)
 	p.env.warmUpHooks = append(p.env.warmUpHooks, x.awaitSync)
 	// A node that started without applied Raft entries is also incomplete until it has its peers' retired keys.
-	return func() bool { return isIncomplete() || (!p.resumed && !history.IsSynced()) }
+	return func() bool { return isIncomplete() || (!p.readiness.HasLog() && !history.IsSynced()) }
 }
 
 // keyExchange gives all nodes with the same cluster secret the same retired keys and deadlines. A node
@@ -165,7 +165,7 @@ func (x *keyExchange) run(ctx context.Context) error {
 		if x.changed.Swap(false) {
 			done.Clear()
 		}
-		caughtUp := x.cluster.caughtUp.Load()
+		caughtUp := x.cluster.readiness.HasCaughtUp()
 		view := x.cluster.members.View()
 		peers := slices.DeleteFunc(slices.Clone(view.Members), func(m cluster.Member) bool { return m.Addr == view.Self })
 		if caughtUp {

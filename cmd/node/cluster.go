@@ -5,7 +5,6 @@ import (
 	"net"
 	"path/filepath"
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
@@ -17,7 +16,8 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
-	"github.com/pharos-registry/pharos/consistency/stall"
+	"github.com/pharos-registry/pharos/consistency/readiness"
+	"github.com/pharos-registry/pharos/consistency/recovery"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/persistence"
@@ -26,18 +26,13 @@ import (
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/console/live"
+	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 	"github.com/pharos-registry/pharos/service/operations/admin"
 	"github.com/pharos-registry/pharos/service/operations/nodes"
 )
 
 const (
 	leaveTimeout = 2 * time.Second // limits the handover and leave announcement
-
-	// voterTimeout limits how long a starting node waits to become a Raft voter.
-	voterTimeout = 15 * time.Second
-	// podVoterTimeout applies instead with DNS discovery, where readiness lets Kubernetes delete the
-	// next voter.
-	podVoterTimeout = 5 * time.Minute
 
 	// reloadTimeout limits one attempt to reload all services after a snapshot is restored.
 	reloadTimeout = time.Minute
@@ -51,11 +46,13 @@ type clusterPart struct {
 	embeddedDB *persistence.DB       // the Raft state machine
 	mainDB     *persistence.DB       // stores configs; replicated by Raft only if it is the embedded database
 	external   *persistence.External // mainDB if that is external, and otherwise nil
+	dbExisted  bool                  // the embedded database is from an earlier run
 
-	self     string // the address or host name that other nodes use
-	ops      *admin.Service
-	allNodes *peers.Nodes      // sends a request to every node
-	relay    *middleware.Relay // passes a client's request to another node; nil on a standalone server
+	readiness *readiness.Tracker
+	self      string // the address or host name that other nodes use
+	ops       *admin.Service
+	allNodes  *peers.Nodes      // sends a request to every node
+	relay     *middleware.Relay // passes a client's request to another node; nil on a standalone server
 
 	// These fields are zero on a standalone server.
 	id          string
@@ -63,45 +60,25 @@ type clusterPart struct {
 	peer        *peer.Node
 	members     *cluster.Membership
 	raft        *raftlog.Node
-	recovery    *clusterRecovery
+	recovery    *recovery.Recovery
 	writes      *barrier.Member
 	backlog     *backlog.Backlog
-	stale       *staleResponses
 	stopDelay   *stopdelay.Delay
 	stopReloads func()
-
-	states []nodeState // the readiness table; the remaining fields are its inputs
-
-	hasInstances  func() bool // reports whether the initial load of ephemeral instances is complete
-	checkDiverged func() error
-	dbExisted     bool // the embedded database is from an earlier run
-	resumed       bool // the embedded database had applied Raft entries at startup
-	converts      bool // the embedded database is from a standalone server or a backup
-	diskStats     stall.Queue
-	leaderless    leaderlessStart
-
-	starting          atomic.Pointer[error] // the current step of the startup; nil afterward
-	portsClosing      atomic.Bool           // the HTTP ports accept no further requests
-	stopping          atomic.Bool
-	caughtUp          atomic.Bool // Raft has caught up at least once since startup
-	rejoining         atomic.Bool // this node lost its Raft log and has not caught up again
-	startedLeaderless atomic.Bool // no leader was found at startup
-	awaitingPods      atomic.Bool // too few pods exist for a quorum
-	reloadFailing     atomic.Bool // a reload after a snapshot has failed and is being retried
-	drained           atomic.Bool // an operator has drained this node, or it delays its stop
-	movesClients      atomic.Bool // an operator has drained this node
-	hasHealthierPeer  atomic.Bool // another node would serve this node's clients better
-	evacuating        atomic.Bool // this node is moving its clients to healthier nodes
 }
 
 // newCluster returns a clusterPart that is not open yet. Opening is a separate step because Raft
 // is seeded from the recovery copy, which in turn writes through Raft.
 func newCluster(e *env, s *storagePart, embedded *store.Store) *clusterPart {
 	p := &clusterPart{env: e, embedded: embedded, embeddedDB: s.embeddedDB, mainDB: s.mainDB, external: s.external, dbExisted: s.dbExisted}
-	p.states = []nodeState{p.drainedState()}
-	// These two functions are defaults. Distro and the consistency checker replace them when they are built.
-	p.hasInstances = func() bool { return p.starting.Load() == nil }
-	p.checkDiverged = func() error { return nil }
+	o := readiness.Options{
+		Log: e.log, StatTimeout: statTimeout,
+		FreeBytes: func() (uint64, bool) { return doctor.FreeBytes(e.settings.Data.Dir) },
+	}
+	if s.external != nil {
+		o.External = s.external
+	}
+	p.readiness = readiness.New(o)
 	return p
 }
 
@@ -111,17 +88,17 @@ func (p *clusterPart) open(ctx context.Context, recoveryCopy *recoverycopy.Copy)
 	if err := p.openMember(ctx, recoveryCopy); err != nil {
 		return err
 	}
-	p.ops = admin.New(admin.Self{IP: p.self, Port: p.env.settings.Server.Port}, p.explainer(notReady), p.env.level, p.adminOptions())
+	p.ops = admin.New(admin.Self{IP: p.self, Port: p.env.settings.Server.Port}, p.readiness.Explainer(readiness.NotReady), p.env.level, p.adminOptions())
 	p.allNodes = peers.Alone(p.ops.Address())
 	if p.peer != nil {
 		p.allNodes = peers.New(p.ops.Address(), p.members, p.peer)
 		p.writes = barrier.NewMember(barrier.Options{
 			Peer: p.peer, Members: p.members, Raft: p.raft, Backlog: p.backlog, External: p.mainDB != p.embeddedDB,
-			IsStarting: func() bool { return p.starting.Load() != nil }, IsOutsider: func() bool { return p.check(neverRelays) != nil },
+			IsStarting: p.readiness.IsStarting, IsOutsider: p.readiness.IsOutsider,
 		})
 		p.env.closers = append(p.env.closers, p.writes.Close)
 		p.embedded.Replicate(store.Cluster{Log: p.raft, Members: p.members, Writes: p.writes.Log(), GatedKinds: auth.GatedKinds()})
-		p.relay = middleware.NewRelay(p.members, p.peer, relayReadiness{p}, p.backlog, p.env.log)
+		p.relay = middleware.NewRelay(p.members, p.peer, p.readiness, p.backlog, p.env.log)
 		p.stopDelay = stopdelay.New(p.members, p.peer)
 	}
 	return nil
@@ -137,7 +114,7 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *recoverycopy
 		return nil
 	}
 	src, join := in.memberSource, in.join
-	p.converts = p.dbExisted && !datadir.Exists(filepath.Join(p.env.settings.Data.Dir, datadir.NodeID))
+	converts := p.dbExisted && !datadir.Exists(filepath.Join(p.env.settings.Data.Dir, datadir.NodeID))
 	if p.id, err = datadir.LoadOrCreateNodeID(p.env.settings.Data.Dir, p.env.settings.Server.Port); err != nil {
 		return err
 	}
@@ -171,18 +148,36 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *recoverycopy
 	if err != nil {
 		return err
 	}
-	p.backlog, p.stale = backlog.New(), newStaleResponses(p)
+	p.backlog = backlog.New()
 	p.env.loops = append(p.env.loops, p.backlog.Run)
-	p.states = p.memberStateTable()
-	p.starting.Store(&errCatchingUp)
-	peer.Handle(p.peer, rpcQuorum, p.handleQuorum)
 	p.reloadOnSnapshot() //nolint:contextcheck // reloads continue after startup
-	p.rejoining.Store(datadir.Exists(filepath.Join(p.env.settings.Data.Dir, datadir.RejoinMarker)))
-	if p.recovery, err = newClusterRecovery(ctx, p, recoveryCopy); err != nil {
+	return p.openLog(ctx, recoveryCopy, converts)
+}
+
+// openLog creates the recovery and the Raft log, and gives both to the readiness. converts means that the
+// embedded database is older than the node ID.
+func (p *clusterPart) openLog(ctx context.Context, recoveryCopy *recoverycopy.Copy, converts bool) (err error) {
+	e := p.env
+	marker := filepath.Join(e.settings.Data.Dir, datadir.RejoinMarker)
+	rejoining := datadir.Exists(marker)
+	if p.recovery, err = recovery.New(ctx, recovery.Options{
+		Peer: p.peer, Members: p.members, Source: e.inputs.memberSource, Startup: p.readiness, Log: e.log,
+		EmbeddedDB: p.embeddedDB, MainDB: p.mainDB, Copy: recoveryCopy, EnsureClusterID: p.embedded.EnsureClusterID,
+	}); err != nil {
 		return err
 	}
-	joining := len(join) > 0 || p.rejoining.Load()
-	return p.openRaft(ctx, joining)
+	e.clusterLoops = append(e.clusterLoops, p.recovery.Loops()...)
+	resumed, hasLocalData, err := p.openRaft(ctx, len(e.inputs.join) > 0 || rejoining)
+	if err != nil {
+		return err
+	}
+	_, usesDNS := e.inputs.memberSource.(cluster.DNS)
+	p.readiness.JoinCluster(readiness.Cluster{
+		Members: p.members, Raft: p.raft, Backlog: p.backlog, Recovery: p.recovery, Metrics: e.metrics,
+		DBExisted: p.dbExisted, Resumed: resumed, Converts: converts || hasLocalData, Rejoining: rejoining, RejoinMarker: marker,
+		UsesDNS: usesDNS, ParallelStart: e.settings.Cluster.ParallelStart,
+	})
+	return nil
 }
 
 // reloadOnSnapshot runs the reload hooks whenever a snapshot replaces the database, and retries
@@ -192,13 +187,13 @@ func (p *clusterPart) reloadOnSnapshot() {
 	ctx, cancel := context.WithCancel(context.Background())
 	p.stopReloads = cancel
 	p.embeddedDB.ObserveRestore(func() {
-		defer p.reloadFailing.Store(false)
+		defer p.readiness.MarkReloadEnded()
 		for {
 			err := p.env.runReloadHooks(ctx)
 			if err == nil || ctx.Err() != nil {
 				return
 			}
-			if !p.reloadFailing.Swap(true) {
+			if p.readiness.MarkReloadFailed() {
 				p.env.log.Error("failed to load data from Raft snapshot; node is not ready and will retry", "error", err)
 			}
 			select {

@@ -7,10 +7,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
-	"github.com/pharos-registry/pharos/consistency/cluster"
 )
 
 // preserveStandaloneMode keeps a server with existing standalone data in standalone mode when nothing
@@ -51,60 +49,3 @@ func isFirstPod() bool {
 	number, err := strconv.Atoi(name[strings.LastIndexByte(name, '-')+1:])
 	return err != nil || number == 0
 }
-
-// rpcQuorum is the peer RPC that returns a quorumStatus.
-const rpcQuorum = "node.quorum"
-
-type quorumStatus struct {
-	HasLeader bool `json:"hasLeader"`
-	Voters    int  `json:"voters"`
-	IsNew     bool `json:"isNew,omitempty"` // the node started with an empty disk, and has not caught up with a leader
-}
-
-func (p *clusterPart) handleQuorum(context.Context, struct{}) (quorumStatus, error) {
-	return quorumStatus{HasLeader: p.raft.HasLeader(), Voters: p.voterCount(), IsNew: !p.resumed && !p.caughtUp.Load()}, nil
-}
-
-// voterCount returns the number of voters in this node's Raft log, or 0 without a log.
-func (p *clusterPart) voterCount() int { return toRaftState(p.raft.Stats()).Voters }
-
-// checkMissingPods prevents a deadlock in a StatefulSet. Under the OrderedReady policy, Kubernetes creates
-// the next pod only after this pod is ready, but this pod needs the other pods to elect a leader. While no
-// node has a leader and pods are missing from DNS, checkMissingPods therefore sets p.awaitingPods, which
-// lets this pod pass its readiness probes.
-//
-// If the pods start in parallel, no pod waits for this one, and the check is skipped. A missing name is
-// then only a stale entry in a DNS cache.
-func (p *clusterPart) checkMissingPods(ctx context.Context) {
-	if p.env.settings.Cluster.ParallelStart {
-		return
-	}
-	existing, memberCount := p.members.Existing(ctx)
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	lacksQuorum := existing <= memberCount/2
-	// The member list forgets deleted pods, but the Raft log does not. Even one missing voter counts, because
-	// a cluster that has lost its quorum is rebuilt only once every pod exists.
-	lacksVoter := existing < p.voterCount()
-	// A new cluster with embedded storage forms only once every listed pod exists. If an existing pod does not
-	// respond, creating the others would not help.
-	awaited := p.raft.Awaited()
-	lacksMember := awaited > 0 && awaited <= memberCount-existing
-	missing := lacksQuorum || lacksVoter || lacksMember
-	for _, a := range cluster.Ask[struct{}, quorumStatus](ctx, p.members, p.peer, rpcQuorum, struct{}{}) {
-		// With a leader, there is no deadlock. This pod must then stay unready until it is a voter, so that a
-		// rolling update does not replace the next pod too early.
-		if a.Value.HasLeader {
-			missing = false
-			break
-		}
-		// A node with a new disk has no vote and knows no voters, so use the peer's voter count too.
-		missing = missing || existing < a.Value.Voters
-	}
-	wasMissing := p.awaitingPods.Swap(missing)
-	if missing && !wasMissing {
-		p.env.log.Info("passing readiness probes without a quorum, so that the remaining pods are created", "exist", existing, "members", memberCount)
-	}
-}
-
-func (p *clusterPart) isAwaitingPods() bool { return p.awaitingPods.Load() && !p.raft.HasLeader() }

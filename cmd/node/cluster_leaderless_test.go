@@ -5,13 +5,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pharos-registry/pharos/consistency/readiness"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
 // isFreeOf reports whether the pod runs, and is subject to none of the effects.
-func (p *simulatedPod) isFreeOf(effects effect) bool {
+func (p *simulatedPod) isFreeOf(effects readiness.Effect) bool {
 	n := p.running.Load()
-	return n != nil && n.cluster.check(effects) == nil
+	return n != nil && n.cluster.readiness.Check(effects) == nil
 }
 
 // remove deletes pods without creating successors.
@@ -30,7 +31,7 @@ func (d *deployment) recreate(indexes ...int) {
 }
 
 func (d *deployment) awaitProbe(index int) {
-	for began := time.Now(); !d.pods[index].isFreeOf(failsProbe); time.Sleep(100 * time.Millisecond) {
+	for began := time.Now(); !d.pods[index].isFreeOf(readiness.FailsProbe); time.Sleep(100 * time.Millisecond) {
 		if time.Since(began) > time.Minute {
 			d.t.Fatalf("pod %d does not pass its probe", index)
 		}
@@ -40,7 +41,7 @@ func (d *deployment) awaitProbe(index int) {
 // serveUntil fails the test unless a ready pod serves configs at all times until done reports true.
 func (d *deployment) serveUntil(done func() bool) {
 	for began := time.Now(); !done(); time.Sleep(50 * time.Millisecond) {
-		if !slices.ContainsFunc(d.pods, func(p *simulatedPod) bool { return p.isFreeOf(failsProbe | noExternalConfigs) }) {
+		if !slices.ContainsFunc(d.pods, func(p *simulatedPod) bool { return p.isFreeOf(readiness.FailsProbe | readiness.NoExternalConfigs) }) {
 			d.t.Fatal("no ready pod serves configs")
 		}
 		if time.Since(began) > 2*time.Minute {
@@ -52,7 +53,7 @@ func (d *deployment) serveUntil(done func() bool) {
 func (d *deployment) updateInTurn() {
 	for i := range slices.Backward(d.pods) {
 		d.replace(podStopped, 0, i)
-		d.serveUntil(func() bool { return d.pods[i].isFreeOf(failsProbe) })
+		d.serveUntil(func() bool { return d.pods[i].isFreeOf(readiness.FailsProbe) })
 	}
 }
 
@@ -81,7 +82,7 @@ func TestConfigsAreServedDuringRecovery(t *testing.T) {
 				time.Sleep(time.Second) // the leader writes the copy
 				tt.operate(d)
 				d.serveUntil(func() bool {
-					return !slices.ContainsFunc(d.pods, func(p *simulatedPod) bool { return !p.isFreeOf(notReady) })
+					return !slices.ContainsFunc(d.pods, func(p *simulatedPod) bool { return !p.isFreeOf(readiness.NotReady) })
 				})
 			})
 			st.Equal(t, "clusters", clusters, tt.clusters)
@@ -105,7 +106,7 @@ func TestPublishingWithoutQuorum(t *testing.T) {
 	db := startSharedDatabase(t)
 	expect := func(d *deployment, when string, want bool) {
 		time.Sleep(10 * time.Second)
-		st.Equal(d.t, "the node publishes "+when, d.pods[0].isFreeOf(noConfigWrites), want)
+		st.Equal(d.t, "the node publishes "+when, d.pods[0].isFreeOf(readiness.NoConfigWrites), want)
 	}
 	for name, faults := range map[string]func(*deployment){
 		"with its disk": func(d *deployment) {

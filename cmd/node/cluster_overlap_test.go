@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pharos-registry/pharos/consistency/readiness"
 	"github.com/pharos-registry/pharos/persistence"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/need"
@@ -81,7 +82,7 @@ func (o *overlap) awaitReady() {
 	began := time.Now()
 	for _, d := range o.running {
 		for _, p := range d.pods {
-			for n := p.running.Load(); n == nil || n.cluster.check(failsProbe|noConfigWrites) != nil; n = p.running.Load() {
+			for n := p.running.Load(); n == nil || n.cluster.readiness.Check(readiness.FailsProbe|readiness.NoConfigWrites) != nil; n = p.running.Load() {
 				time.Sleep(500 * time.Millisecond)
 				if time.Since(began) > time.Minute {
 					o.t.Fatalf("node %s is not ready", p.ip)

@@ -28,20 +28,19 @@ func snapshotCheckInterval(configured time.Duration) time.Duration {
 	return configured
 }
 
-// openRaft creates the Raft log, with the embedded database as its state machine.
-func (p *clusterPart) openRaft(ctx context.Context, joining bool) error {
+// openRaft creates the Raft log, with the embedded database as its state machine. It reports whether the
+// database has applied entries, and whether it has data although there is no log.
+func (p *clusterPart) openRaft(ctx context.Context, joining bool) (resumed, hasLocalData bool, err error) {
 	dbLog := persistence.NewLog(p.embeddedDB)
 	dir := filepath.Join(p.env.settings.Data.Dir, datadir.Raft)
-	hasLocalData, err := detachLocalData(ctx, p.embeddedDB, dir)
+	hasLocalData, err = detachLocalData(ctx, p.embeddedDB, dir)
 	if err != nil {
-		return err
+		return false, false, err
 	}
 	applied, err := dbLog.Applied() //nolint:contextcheck // reads one row of a local file
 	if err != nil {
-		return err
+		return false, false, err
 	}
-	p.resumed = applied > 0
-	p.converts = p.converts || hasLocalData
 	r := p.env.settings.Cluster.Raft
 	o := raftlog.Options{
 		Dir: dir, Peer: p.peer, Members: p.members, Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: databases.StateMachine{Log: dbLog}},
@@ -56,12 +55,8 @@ func (p *clusterPart) openRaft(ctx context.Context, joining bool) error {
 		SnapshotEvery:  snapshotCheckInterval(r.SnapshotInterval),
 		ProposeTimeout: r.ApplyTimeout, LeaderTimeout: min(r.ApplyTimeout, leaderTimeout), ElectionTimeout: r.ElectionTimeout,
 	}
-	if a := p.recovery.arbiter; a != nil {
-		p.leaderless.open(p)
-		o.Seed, o.Waiting, o.Arbiter = p.recovery.seed, p.leaderless.borrow, a
-	}
-	p.raft, err = raftlog.New(o)
-	return err
+	p.raft, err = p.recovery.OpenLog(o)
+	return applied > 0, hasLocalData, err
 }
 
 // detachLocalData reports whether the embedded database has data although the node has no Raft log.

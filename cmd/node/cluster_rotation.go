@@ -119,7 +119,7 @@ func (w *rotationWatcher) update(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, rotationInterval)
 	defer cancel()
 	p := w.cluster
-	caughtUp, view := p.caughtUp.Load(), p.members.View()
+	caughtUp, view := p.readiness.HasCaughtUp(), p.members.View()
 	var members []string
 	for i := range view.Members {
 		if addr := view.Members[i].Addr; addr != view.Self {

@@ -103,8 +103,8 @@ func (k *sharedTokenKey) sync(ctx context.Context, leader string) (done bool, er
 			return decides, k.adopt(secret)
 		}
 	}
-	if s := &k.cluster.recovery.standby; leader == "" {
-		decides = s.isActive() && s.first.Load()
+	if leader == "" {
+		decides = k.cluster.recovery.IsFirstStandby()
 	}
 	if !decides || ctx.Err() != nil {
 		return false, nil //nolint:nilerr // a shutdown is not a failure

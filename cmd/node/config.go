@@ -88,7 +88,7 @@ func (p *configPart) loadConfigs(ctx context.Context, deps *configDeps) error {
 
 // checkDirectWrite returns an error if a change to config k requires, or might require, approval.
 func (p *configPart) checkDirectWrite(k persistence.ConfigKey) error {
-	return cmp.Or(p.cluster.check(noConfigWrites), p.approvalGate.Admit(k))
+	return cmp.Or(config.CheckWritable(p.cluster.readiness), p.approvalGate.Admit(k))
 }
 
 // serviceIfEnabled returns the config service, or nil if nacos.functionMode disables it.

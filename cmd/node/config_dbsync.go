@@ -2,6 +2,7 @@ package node
 
 import (
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/dbsync"
 )
 
@@ -32,5 +33,5 @@ func (p *configPart) watchSharedDatabase(users *auth.Service) {
 }
 
 func (n *Node) missingDataResolver() *dbsync.Resolver {
-	return &dbsync.Resolver{Follower: n.config.follower, Listeners: n.governance.listeners, Writable: func() error { return n.cluster.check(noConfigWrites) }}
+	return &dbsync.Resolver{Follower: n.config.follower, Listeners: n.governance.listeners, Writable: func() error { return config.CheckWritable(n.cluster.readiness) }}
 }

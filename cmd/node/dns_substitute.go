@@ -8,7 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/backlog"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
-	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/consistency/readiness"
 )
 
 const (
@@ -28,14 +28,14 @@ type dnsSubstitute struct{ cluster *clusterPart }
 
 // IsNeeded implements dns.Substitute.
 func (s dnsSubstitute) IsNeeded() bool {
-	r := relayReadiness(s)
-	return r.NeedsSubstitute() && r.Fitness() < middleware.Impaired
+	r := s.cluster.readiness
+	return r.NeedsSubstitute() && r.Fitness() < readiness.Impaired
 }
 
 // Answer implements dns.Substitute.
 func (s dnsSubstitute) Answer(ctx context.Context, query []byte, client netip.Addr) []byte {
 	p := s.cluster
-	if relayReadiness(s).Fitness() == middleware.Behind && p.backlog.Await(ctx, backlog.Patience) {
+	if p.readiness.Fitness() == readiness.Behind && p.backlog.Await(ctx, backlog.Patience) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, dnsRelayTimeout)
@@ -50,13 +50,13 @@ func (s dnsSubstitute) Answer(ctx context.Context, query []byte, client netip.Ad
 			return response
 		}
 	}
-	p.stale.countIfStale(protocolDNS)
+	p.readiness.CountIfStale(readiness.DNS)
 	return nil
 }
 
 // answerForPeer implements rpcAnswerDNS.
 func (p *dnsPart) answerForPeer(ctx context.Context, q relayedQuery) ([]byte, error) {
-	if (relayReadiness{p.cluster}).Fitness() < middleware.Impaired {
+	if p.cluster.readiness.Fitness() < readiness.Impaired {
 		return nil, nil
 	}
 	return p.server.Answer(ctx, q.Message, q.Client), nil

@@ -3,6 +3,9 @@
 // server's settings or data directory are in cmd/internal/offline, and what they share with the server
 // is in its sibling packages datadir, databases, peering and pendingreset.
 //
+// The protocols between the nodes are not here: the package asks no quorum, and registers no peer handler
+// beyond the few that test/layout names.
+//
 // Read startup.go (checks), node.go (construction), run.go (startup and shutdown) and env.go
 // (lifecycle hooks) first. The other files are grouped by prefix, by part.
 //
@@ -16,7 +19,8 @@
 //
 //   - storagePart locks the data directory and opens the databases.
 //   - dataStore holds a [store.Store] for each database, through which all services write.
-//   - clusterPart receives the databases and the embedded store, and holds the membership, Raft and readiness.
+//   - clusterPart receives the databases and the embedded store. It connects the membership, Raft, the
+//     write barrier, the recovery and the readiness, which are packages under consistency.
 //   - recoveryCopier receives the dataStore and the cluster, and replicates the embedded database
 //     to an external database.
 //   - authPart receives the dataStore and the cluster, and holds authentication and the audit log.
@@ -57,8 +61,8 @@
 //
 // A standalone server is ready immediately. A cluster node becomes ready after it has caught up
 // with Raft, waited to become a voter, entered the write barrier of its peers, and run env.warmUpHooks;
-// see Node.becomeReady. One table, clusterPart.memberStateTable, defines what it serves or relays in
-// each state.
+// see Node.becomeReady. One table, in consistency/readiness, defines what it serves or relays in each
+// state.
 //
 // # Shutdown
 //
@@ -72,7 +76,7 @@
 // # Locks
 //
 // The parts have no shared mutex. Their fields are set before any request is served, except for the
-// readiness flags, the current certificate and the last recovery copy error, which are atomic, and
+// current certificate and the last recovery copy error, which are atomic, and
 // fields that only one goroutine uses at a time. A file lock on pharos.lock keeps other processes
 // out of the data directory.
 package node

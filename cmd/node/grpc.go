@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -21,7 +20,6 @@ import (
 	"github.com/pharos-registry/pharos/service/nacos3/mcp"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/push"
-	"github.com/pharos-registry/pharos/service/operations/drain"
 )
 
 // grpcLeaveTimeout limits the wait for gRPC connections to close during shutdown.
@@ -62,8 +60,8 @@ func (p *rpcPart) open(t *tlsPart, mcpRegistry *mcp.Registry) error {
 		Naming: p.deps.naming, Hub: p.deps.hub, Guard: p.deps.guard, Audit: p.deps.audit, Log: p.env.log,
 		Metrics: rpc.NewMetrics(p.env.metrics), Requests: p.deps.requests, Limiter: p.env.limiter, Clock: &p.env.leases,
 		Observer: p.env.observer, Queries: p.deps.queries, Intentions: p.deps.intentions, Unsupported: &p.env.unsupported,
-		Self: p.cluster.self, Ready: p.checkConfigs, Drained: &p.cluster.movesClients,
-		Evacuating: &p.cluster.evacuating, Off: disabledModule(p.env.settings.Server),
+		Self: p.cluster.self, Ready: p.cluster.readiness.CheckGRPCConfigs,
+		Redirects: p.cluster.readiness.RedirectsClients, Off: disabledModule(p.env.settings.Server),
 		Gzip:         set.Gzip,
 		MaxMessage:   int(set.MaxMessage),
 		MaxMetadata:  p.env.settings.Naming.MaxMetadataLength,
@@ -73,7 +71,7 @@ func (p *rpcPart) open(t *tlsPart, mcpRegistry *mcp.Registry) error {
 		KeepAliveTime: set.KeepAliveTime, KeepAliveTimeout: set.KeepAliveTimeout, PermitKeepAlive: set.PermitKeepAlive,
 	}
 	if p.cluster.members != nil {
-		o.Backlog = grpcBacklog{p.cluster}
+		o.Backlog = p.cluster.readiness.GRPCBacklog()
 		o.Place = func() (i, of int) {
 			v := p.cluster.members.View()
 			return max(0, slices.IndexFunc(v.Members, func(m cluster.Member) bool { return m.Addr == v.Self })), max(1, len(v.Members))
@@ -155,10 +153,4 @@ func (p *rpcPart) clientAddresses() map[string]bool {
 		all[c.ClientIP] = true
 	}
 	return all
-}
-
-// checkConfigs returns an error if this node does not serve configs over gRPC. Unlike HTTP requests, these
-// requests cannot be relayed during an evacuation.
-func (p *rpcPart) checkConfigs() error {
-	return cmp.Or(p.cluster.checkModule(middleware.Config), errorIf(p.cluster.evacuating.Load(), drain.ErrEvacuating))
 }

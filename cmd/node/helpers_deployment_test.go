@@ -197,7 +197,7 @@ func (d *deployment) build(ctx context.Context, p *simulatedPod) (*Node, error) 
 	n.env.inputs.memberSource = d.source
 	err := n.buildStorage(ctx)
 	if err == nil {
-		n.cluster.hasInstances = func() bool { return true }
+		n.cluster.readiness.WatchInstances(func() bool { return true })
 		n.auth, err = newAuth(ctx, n.env, n.store, n.cluster)
 	}
 	return n, err
@@ -368,7 +368,7 @@ func (d *deployment) checkSettled() error {
 	var voters []raftlog.Server
 	for _, p := range d.pods {
 		n := p.running.Load()
-		if n == nil || n.cluster.starting.Load() != nil {
+		if n == nil || n.cluster.readiness.IsStarting() {
 			return fmt.Errorf("node %s is not ready", p.ip)
 		}
 		nodes, voters = append(nodes, n), append(voters, raftlog.Server{ID: n.cluster.id, Addr: p.peerAddr(), Voter: true})

@@ -135,7 +135,7 @@ func keepWriting(n *Node, write func(context.Context, *Node) error) func(context
 	return func(ctx context.Context) error {
 		for pause := time.Millisecond; sleep.For(ctx, pause); {
 			pause = 2500 * time.Millisecond
-			if !n.cluster.caughtUp.Load() || write(ctx, n) != nil {
+			if !n.cluster.readiness.HasCaughtUp() || write(ctx, n) != nil {
 				pause = 150 * time.Millisecond
 			}
 		}

@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 )
 
@@ -13,14 +12,14 @@ import (
 // idleTimeout, so that the client closes first. A drained node does not invite clients to stay.
 //
 // net/http replaces the Connection header if it closes the connection, as it does during shutdown.
-func announceKeepAlive(next http.Handler, idleTimeout time.Duration, drained *atomic.Bool) http.Handler {
+func announceKeepAlive(next http.Handler, idleTimeout time.Duration, isDrained func() bool) http.Handler {
 	seconds := int(min(idleTimeout/2, time.Minute).Seconds())
 	if seconds == 0 {
 		return next
 	}
 	connection, timeout := []string{"keep-alive"}, []string{"timeout=" + strconv.Itoa(seconds)}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if c := r.Header["Connection"]; len(c) == 1 && r.Proto == "HTTP/1.1" && strings.EqualFold(c[0], "keep-alive") && !drained.Load() {
+		if c := r.Header["Connection"]; len(c) == 1 && r.Proto == "HTTP/1.1" && strings.EqualFold(c[0], "keep-alive") && !isDrained() {
 			h := w.Header()
 			h["Connection"], h["Keep-Alive"] = connection, timeout
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/pharos-registry/pharos/consistency/barrier"
+	"github.com/pharos-registry/pharos/consistency/readiness"
 	"github.com/pharos-registry/pharos/controller"
 	"github.com/pharos-registry/pharos/controller/accounts"
 	"github.com/pharos-registry/pharos/controller/approvals"
@@ -175,7 +176,7 @@ func (n *Node) operationsRoutes() [][]middleware.Route {
 	return [][]middleware.Route{
 		system.Routes(system.Deps{
 			Ops: n.cluster.ops, Nodes: n.operations.nodes, Agreement: n.operations.consistency,
-			Namespaces: n.operations.namespaces, Probed: n.cluster.explainer(failsProbe), Metrics: metrics,
+			Namespaces: n.operations.namespaces, Probed: n.cluster.readiness.Explainer(readiness.FailsProbe), Metrics: metrics,
 			SetUp: n.setupInfo(), ContextPath: n.env.settings.Server.ContextPath, Unsupported: &n.env.unsupported,
 		}),
 		diagnosis.Routes(n.operations.diagnosisDeps),
@@ -203,4 +204,17 @@ func httpBarrier(m *barrier.Member) controller.WriteBarrier {
 		return nil
 	}
 	return m.Barrier
+}
+
+// checkModule returns an error if this node does not serve the clients of module m. For Core,
+// it returns an error if this node serves nobody.
+func (p *clusterPart) checkModule(m middleware.Module) error {
+	switch m {
+	case middleware.Core:
+		return p.readiness.Check(readiness.NoManagement)
+	case middleware.Naming:
+		return p.readiness.Check(readiness.NoDiscovery)
+	default:
+		return p.readiness.CheckConfigs()
+	}
 }

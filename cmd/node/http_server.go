@@ -85,7 +85,7 @@ func (n *Node) startHTTPServer(g *errgroup.Group, port *httpstop.Port, h http.Ha
 		h = devguard.New(n.acceptAnyLogin(h), machine.HostsPath(), n.env.log)
 	}
 	limits := n.env.settings.Limits
-	h = announceKeepAlive(port.Wrap(h), limits.IdleTimeout, &n.cluster.drained)
+	h = announceKeepAlive(port.Wrap(h), limits.IdleTimeout, n.cluster.readiness.IsDrained)
 	srv := &http.Server{
 		Handler:           n.withAccessLog(h),
 		ReadHeaderTimeout: limits.HeaderTimeout,

@@ -8,14 +8,15 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/peering"
+	"github.com/pharos-registry/pharos/consistency/recovery"
 )
 
 // clusterExisted reports whether a cluster has run on the external database. A node with an empty
 // disk may then have lost a checkpoint. r is nil on a standalone server.
-func clusterExisted(ctx context.Context, r *clusterRecovery) bool {
+func clusterExisted(ctx context.Context, r *recovery.Recovery) bool {
 	ctx, cancel := context.WithTimeout(ctx, peering.LookupTimeout)
 	defer cancel()
-	return r != nil && r.arbiter != nil && r.arbiter.Exists(ctx)
+	return r != nil && r.ClusterExisted(ctx)
 }
 
 // openCheckpoint opens the checkpoint that preserves ephemeral instances across restarts. A

@@ -11,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/distro"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
+	"github.com/pharos-registry/pharos/consistency/readiness"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -30,19 +31,19 @@ func (p *namingPart) openDistro() error {
 	})); err != nil {
 		return err
 	}
-	p.cluster.hasInstances = p.syncer.Ready
+	p.cluster.readiness.WatchInstances(p.syncer.Ready)
 	p.forwarder = middleware.NewDistro(middleware.DistroOptions{
 		Members: p.cluster.members, Peer: p.cluster.peer, Clock: p.syncer.Clock(), Reg: p.env.metrics, Skipped: p.env.leases.WasPaused,
 		On:      func() bool { return p.service.Switches().Distro },
-		Leaving: p.cluster.stopping.Load,
+		Leaving: p.cluster.readiness.IsStopping,
 	})
 	instances := p.cluster.writes.Add(barrier.Replication{Flush: func(ctx context.Context) { p.syncer.Flush(ctx) }})
 	p.service.ServePeers(p.cluster.allNodes)
 	p.service.Replicate(naming.Spread{
 		Syncer: p.syncer, Ring: distro.NewRing(p.cluster.members), Members: p.cluster.members,
 		Peer: p.cluster.peer, Outdated: p.forwarder.Outdated, OnChange: instances.Record,
-		Ready:     func() bool { return p.cluster.check(noDiscovery) == nil },
-		Reachable: func() bool { return p.cluster.check(failsProbe) == nil },
+		Ready:     p.cluster.readiness.ServesDiscovery,
+		Reachable: func() bool { return p.cluster.readiness.Check(readiness.FailsProbe) == nil },
 	})
 	loaded := make(chan struct{})
 	p.env.clusterLoops = append(p.env.clusterLoops, p.syncer.Run, func(ctx context.Context) error {

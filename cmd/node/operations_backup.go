@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/consistency/readiness"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/operations/backup"
 	"github.com/pharos-registry/pharos/service/operations/restore"
@@ -28,8 +29,10 @@ func (n *Node) buildRecovery() {
 		Temp:     filepath.Join(n.env.settings.Data.Dir, datadir.Temp),
 		Interval: interval, Keep: n.env.settings.Backup.Keep,
 		// Every ready node runs the schedule for a backup directory. For any other store, only the leader does.
-		Schedules: func() bool { return n.cluster.check(notReady) == nil && (local || n.cluster.isLeader()) },
-		Node:      n.cluster.ops.Address(), Version: n.env.version, Log: n.env.log, Identity: n.store.GenerationIDs,
+		Schedules: func() bool {
+			return n.cluster.readiness.Check(readiness.NotReady) == nil && (local || n.cluster.isLeader())
+		},
+		Node: n.cluster.ops.Address(), Version: n.env.version, Log: n.env.log, Identity: n.store.GenerationIDs,
 	})
 	n.env.loops = append(n.env.loops, n.operations.backups.Run)
 	n.env.closers = append(n.env.closers, n.operations.backups.Close)

@@ -25,12 +25,12 @@ func newConsistencyCheck(e *env, c *clusterPart, deps consistencyDeps) *agreemen
 	}
 	auditor := agreement.New(agreement.Options{
 		Peer: c.peer, Members: c.members, Log: e.log,
-		Ready:   func() bool { return c.starting.Load() == nil && !c.stopping.Load() },
+		Ready:   func() bool { return !c.readiness.IsStarting() && !c.readiness.IsStopping() },
 		Sources: []agreement.Source{agreement.ConfigSource(deps.config), agreement.NamingSource(deps.naming, deps.syncer)},
 	})
 	e.loops = append(e.loops, auditor.Run)
 	registerConsistencyMetrics(e, auditor)
-	c.checkDiverged = func() error { return auditor.Odd(time.Now()) }
+	c.readiness.WatchDivergence(func() error { return auditor.Odd(time.Now()) })
 	return auditor
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/consistency/readiness"
 	"github.com/pharos-registry/pharos/controller/diagnosis"
 	"github.com/pharos-registry/pharos/service/monitoring/bundle"
 	"github.com/pharos-registry/pharos/service/monitoring/doctor"
@@ -59,12 +60,12 @@ func (n *Node) buildDiagnosis() {
 		Intentions: n.naming.intentions, Denials: n.operations.clientList.DenialsAt,
 	})
 	d.Drain = drain.New(drain.Options{
-		Self: self, Peers: n.cluster.allNodes, On: &n.cluster.drained, MovesClients: &n.cluster.movesClients,
-		Ready: n.cluster.explainer(notReady), Clients: n.rpc.server,
+		Self: self, Peers: n.cluster.allNodes, Readiness: n.cluster.readiness,
+		Ready: n.cluster.readiness.Explainer(readiness.NotReady), Clients: n.rpc.server,
 		Logger: n.env.log, Members: n.cluster.members, Peer: n.cluster.peer, Log: n.cluster.raft,
-		Evacuating: &n.cluster.evacuating, Stale: n.cluster.checkStale, ReleasePolls: n.config.longPolls.Release,
-		Unfit: n.cluster.explainer(mayMoveClients), Unwritable: n.cluster.isUnwritable,
-		Overdue: n.cluster.backlog.IsOverdue, HasHealthierPeer: &n.cluster.hasHealthierPeer,
+		Stale: n.cluster.readiness.CheckStale, ReleasePolls: n.config.longPolls.Release,
+		Unfit: n.cluster.readiness.Explainer(readiness.MayMoveClients), Unwritable: n.cluster.readiness.IsUnwritable,
+		Overdue: n.cluster.backlog.IsOverdue,
 	})
 	d.Bundle = bundle.New(bundle.Options{
 		Peers: n.cluster.allNodes, Version: n.env.version, Doctor: d.Doctor, Nodes: n.operations.nodes, Metrics: n.env.metrics,

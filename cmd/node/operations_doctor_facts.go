@@ -12,6 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/internal/repair"
 	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/consistency/readiness"
 	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 	"github.com/pharos-registry/pharos/service/monitoring/selfcheck"
@@ -35,8 +36,8 @@ type nodeFacts struct {
 // State implements selfcheck.Node.
 func (f *nodeFacts) State() selfcheck.State {
 	s := selfcheck.State{
-		Connections: f.connBudget.Open(), Drained: f.cluster.drained.Load(),
-		AwaitsPeers: f.cluster.starting.Load() != nil && !f.cluster.startedLeaderless.Load(),
+		Connections: f.connBudget.Open(), Drained: f.cluster.readiness.IsDrained(),
+		AwaitsPeers: f.cluster.readiness.IsStarting() && !f.cluster.readiness.StartedLeaderless(),
 		CopyUnheld:  f.copier != nil && f.copier.unheld.Load(),
 	}
 	if err := f.storage.damage.Load(); err != nil {
@@ -50,7 +51,7 @@ func (f *nodeFacts) State() selfcheck.State {
 
 // Details implements selfcheck.Node.
 func (f *nodeFacts) Details() selfcheck.Details {
-	d := selfcheck.Details{NotReady: f.cluster.explainer(notReady | noConfigs)(), Rotation: f.rotation.progress()}
+	d := selfcheck.Details{NotReady: f.cluster.readiness.Explainer(readiness.NotReady | readiness.NoConfigs)(), Rotation: f.rotation.progress()}
 	if f.copier != nil {
 		if err := f.copier.lastErr.Load(); err != nil {
 			d.CopyErr = *err

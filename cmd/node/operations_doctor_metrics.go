@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/pharos-registry/pharos/consistency/readiness"
 	"github.com/pharos-registry/pharos/consistency/stall"
 	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
@@ -16,9 +17,9 @@ func (f *nodeFacts) registerMetrics() {
 		f.env.metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: labels}, value))
 	}
 	gauge("pharos_ready", "Whether this node is able to serve clients (1) or not (0). A drain does not change this value.", nil, func() float64 {
-		return boolToFloat(f.cluster.check(notReady|noConfigs) == nil && !f.cluster.evacuating.Load())
+		return boolToFloat(f.cluster.readiness.Check(readiness.NotReady|readiness.NoConfigs) == nil && !f.cluster.readiness.IsEvacuating())
 	})
-	gauge("pharos_drained", "Whether this node is drained (1) or not (0).", nil, func() float64 { return boolToFloat(f.cluster.drained.Load()) })
+	gauge("pharos_drained", "Whether this node is drained (1) or not (0).", nil, func() float64 { return boolToFloat(f.cluster.readiness.IsDrained()) })
 	gauge("pharos_connections_used_ratio", "Open client connections on all ports, as a fraction of the connection limit.", nil, func() float64 {
 		return float64(f.connBudget.Open()) / float64(maxConnections(f.env.settings.Limits))
 	})

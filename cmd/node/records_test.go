@@ -15,6 +15,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/internal/offline"
 	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/consistency/readiness"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/records"
@@ -103,7 +104,7 @@ func TestRecordsArriveWithASnapshot(t *testing.T) {
 	defer func() { st.Must(t, n.Close()) }()
 	var meanwhile []error
 	n.env.reloadHooks = slices.Insert(n.env.reloadHooks, 0, func(context.Context) error {
-		meanwhile = append(meanwhile, n.cluster.check(notReady))
+		meanwhile = append(meanwhile, n.cluster.readiness.Check(readiness.NotReady))
 		if len(meanwhile) == 1 {
 			return persistence.ErrUnavailable
 		}
@@ -111,8 +112,8 @@ func TestRecordsArriveWithASnapshot(t *testing.T) {
 	})
 	st.Must(t, persistence.NewLog(n.store.embeddedDB).Restore(snapshot))
 	checkRecords(t, n, everyKind)
-	if len(meanwhile) != 2 || !errors.Is(meanwhile[1], errReloading) || errors.Is(n.cluster.check(notReady), errReloading) {
-		t.Errorf("a reload that fails: the node said %v, and then %v", meanwhile, n.cluster.check(notReady))
+	if len(meanwhile) != 2 || !errors.Is(meanwhile[1], readiness.ErrReloading) || errors.Is(n.cluster.readiness.Check(readiness.NotReady), readiness.ErrReloading) {
+		t.Errorf("a reload that fails: the node said %v, and then %v", meanwhile, n.cluster.readiness.Check(readiness.NotReady))
 	}
 }
 

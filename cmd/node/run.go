@@ -4,16 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/node/internal/httpstop"
-	"github.com/pharos-registry/pharos/consistency/cluster"
+	"github.com/pharos-registry/pharos/consistency/readiness"
 	"github.com/pharos-registry/pharos/persistence/sleep"
 	"github.com/pharos-registry/pharos/service/base/store"
 )
@@ -123,7 +120,7 @@ func (n *Node) startCluster(ctx context.Context, g *errgroup.Group, stack *loopS
 			case <-ctx.Done():
 				return nil
 			case <-sleep.Tick(time.Second):
-				n.cluster.updateMemberState()
+				n.cluster.readiness.UpdateMemberState()
 			}
 		}
 	})
@@ -133,7 +130,7 @@ func (n *Node) startCluster(ctx context.Context, g *errgroup.Group, stack *loopS
 // leave hands over this node's ephemeral instances and UDP subscriptions, and announces its departure.
 // In-flight requests still complete.
 func (p *clusterPart) leave(ctx context.Context) {
-	p.stopping.Store(true)
+	p.readiness.MarkStopping()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
 	defer cancel()
 	for _, fn := range p.env.handoverHooks {
@@ -157,52 +154,23 @@ func (p *clusterPart) stop(stack *loopStack) error {
 	}
 }
 
-// becomeReady waits until this node has caught up with the Raft log and completed the initial load
-// of ephemeral instances, and then marks it as ready. In between, it waits to become a voter,
-// applies any pending password reset, and bootstraps the first administrator.
+// becomeReady runs the startup of a cluster node, with the steps of the other parts. After the node has
+// caught up, it applies any pending password reset, and bootstraps the first administrator.
 func (n *Node) becomeReady(ctx context.Context) error {
-	for since := time.Now(); !n.cluster.catchUp(ctx, since); {
-		n.cluster.startedLeaderless.Store(true)
-		elected := n.cluster.leaderChanged()
-		n.cluster.checkMissingPods(ctx)
-		select {
-		case <-elected:
-		case <-ctx.Done():
-			return nil
-		case <-time.After(time.Second):
-		}
+	c := n.cluster
+	ready, err := c.readiness.BecomeReady(ctx, readiness.Steps{
+		Barrier: c.writes, WarmUp: n.env.warmUpHooks, Finish: c.stopDelay.MarkReady,
+		Prepare: func(ctx context.Context) error {
+			if err := n.auth.service.Reload(ctx); err != nil {
+				n.env.log.Warn("failed to load users and permissions", "error", err)
+			}
+			n.auth.applyPendingReset(ctx)
+			return n.auth.bootstrapClusterAdmin(ctx)
+		},
+	})
+	if ready {
+		n.env.log.Info("this node is ready", "id", c.id, "addr", c.members.Self(), "members", len(c.members.View().Members))
+		n.auth.logSetupCode()
 	}
-	n.cluster.caughtUp.Store(true)
-	if n.cluster.rejoining.Swap(false) {
-		_ = os.Remove(filepath.Join(n.env.settings.Data.Dir, datadir.RejoinMarker)) // it has no effect while there is a log
-	}
-	n.cluster.awaitingPods.Store(false)
-	n.cluster.awaitVoter(ctx)
-	n.cluster.writes.Announce(ctx)
-	if err := n.auth.service.Reload(ctx); err != nil {
-		n.env.log.Warn("failed to load users and permissions", "error", err)
-	}
-	n.auth.applyPendingReset(ctx)
-	if err := n.auth.bootstrapClusterAdmin(ctx); err != nil && ctx.Err() == nil {
-		return err
-	}
-	if n.cluster.stopping.Load() {
-		return nil
-	}
-	n.cluster.starting.Store(&errLoading)
-	for _, fn := range n.env.warmUpHooks {
-		if err := fn(ctx); err != nil {
-			return err
-		}
-	}
-	n.cluster.writes.KeepUp(ctx)
-	if n.cluster.stopping.Load() || ctx.Err() != nil {
-		return nil //nolint:nilerr // a shutdown is not a failure
-	}
-	n.cluster.stopDelay.MarkReady()
-	n.cluster.starting.Store(nil)
-	n.cluster.members.SetState(cluster.Up)
-	n.env.log.Info("this node is ready", "id", n.cluster.id, "addr", n.cluster.members.Self(), "members", len(n.cluster.members.View().Members))
-	n.auth.logSetupCode()
-	return nil
+	return err
 }

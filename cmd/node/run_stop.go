@@ -41,7 +41,7 @@ func (s *shutdown) run(requested, running context.Context) {
 			d.HandOver(running)
 		}
 	}
-	n.cluster.portsClosing.Store(true)
+	n.cluster.readiness.MarkPortsClosing()
 	limit := n.env.settings.Limits.Drain
 	drain, cancel := context.WithTimeout(context.WithoutCancel(running), limit)
 	defer cancel()

@@ -175,7 +175,7 @@ func (s *startup) rehearseExternal(ctx context.Context, embeddedDB *persistence.
 	s.recoveryCopy = recoverycopy.New(embeddedDB, external, nil, nil) //nolint:contextcheck // New reads one row of a local file
 	if set.Cluster.Standalone {
 		if err := s.recoveryCopy.RehearseBegin(ctx); err != nil {
-			s.add(errRestoreCopy(err))
+			s.add(recoverycopy.RestoreError(err))
 		}
 	}
 	return db

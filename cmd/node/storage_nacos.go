@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 	"strings"
 
@@ -83,4 +84,12 @@ func (p *storagePart) warnOfNacosDifferences(ctx context.Context) {
 // hasNacosNamingFiles reports whether dir has the service discovery stores of Nacos, even if they are unused.
 func hasNacosNamingFiles(dir string) bool {
 	return datadir.Exists(filepath.Join(dir, "protocol", "raft")) || datadir.Exists(filepath.Join(dir, "naming", "data"))
+}
+
+// warnIf returns the log level of an event that is a warning only if it needs action.
+func warnIf(needsAction bool) slog.Level {
+	if needsAction {
+		return slog.LevelWarn
+	}
+	return slog.LevelInfo
 }

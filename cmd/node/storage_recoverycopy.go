@@ -16,11 +16,8 @@ import (
 )
 
 const (
-	copyInterval     = 200 * time.Millisecond
-	copyRetryDelay   = time.Second // after a failed attempt
-	finalCopyTimeout = 2 * time.Second
-
-	msgRestoredCopy = "restored empty data directory from its copy in the external database; the last second of changes may be missing"
+	copyInterval   = 200 * time.Millisecond
+	copyRetryDelay = time.Second // after a failed attempt
 
 	// cloneAdvice says how to end the hold on a clone.
 	cloneAdvice = "if this server replaces the original, run pharos database take-over; for staging, see \"Clone a database for staging\" in docs/storage.md"
@@ -28,10 +25,6 @@ const (
 	// newDirMarker is a file that marks a new data directory until the external database has been
 	// checked for a recovery copy.
 	newDirMarker = "begin.pending"
-
-	// embeddedOnlyData is message text. It names the data that exists only in the data directory
-	// if there is no recovery copy.
-	embeddedOnlyData = "approval policies, change requests, intentions, alarm receivers, DNS zones, persistent instances and locks"
 )
 
 // recoveryCopier maintains the recovery copy, a replica of the embedded database in the external
@@ -52,7 +45,7 @@ type recoveryCopier struct {
 
 // newRecoveryCopier returns a copier and registers its loops. If a standalone server has a new data
 // directory, it also restores that directory from the recovery copy. A cluster is restored later,
-// by clusterRecovery.
+// by package recovery.
 func newRecoveryCopier(ctx context.Context, e *env, store *dataStore, c *clusterPart) (*recoveryCopier, error) {
 	r := &recoveryCopier{env: e, cluster: c, embedded: store.Embedded}
 	r.recoveryCopy = store.Embedded.OpenRecoveryCopy(store.external, r.createAside) //nolint:contextcheck // New reads one row of a local file
@@ -67,7 +60,7 @@ func newRecoveryCopier(ctx context.Context, e *env, store *dataStore, c *cluster
 	c.reloadOnSnapshot() //nolint:contextcheck // reloads continue after startup
 	marker := filepath.Join(e.settings.Data.Dir, newDirMarker)
 	if !datadir.Exists(marker) {
-		ctx, cancel := context.WithTimeout(ctx, finalCopyTimeout)
+		ctx, cancel := context.WithTimeout(ctx, recoverycopy.FinalTimeout)
 		defer cancel()
 		_ = r.recoveryCopy.CatchUp(ctx) // run retries, and reports the error
 		return r, nil
@@ -96,17 +89,12 @@ func (c *recoveryCopier) logCloneHold() {
 func (c *recoveryCopier) restore(ctx context.Context) error {
 	restored, err := c.recoveryCopy.Begin(ctx)
 	if err != nil {
-		return errRestoreCopy(err)
+		return recoverycopy.RestoreError(err)
 	}
 	if restored {
-		c.env.log.Warn(msgRestoredCopy)
+		recoverycopy.LogRestored(c.env.log)
 	}
 	return nil
-}
-
-func errRestoreCopy(err error) error {
-	return fmt.Errorf("failed to restore the empty data directory from its copy in the external database: %w; "+
-		"fix the cause and start again; as a last resort, to start without "+embeddedOnlyData+", back up the database and empty its table pharos_copy", err)
 }
 
 func (c *recoveryCopier) leads() bool { return c.cluster.raft == nil || c.cluster.raft.Leads() }
@@ -123,7 +111,7 @@ func (c *recoveryCopier) run(ctx context.Context) error {
 	}.Run(ctx, c.copyWhileLeader)
 	c.leading = c.leading && c.leads()
 	if c.leading && c.cluster.isLeader() {
-		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalCopyTimeout)
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), recoverycopy.FinalTimeout)
 		defer cancel()
 		c.copyChanges(last)
 	}
@@ -159,7 +147,7 @@ func (c *recoveryCopier) close() error {
 	if !c.leading || !c.cluster.isLeader() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), finalCopyTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), recoverycopy.FinalTimeout)
 	defer cancel()
 	c.copyChanges(ctx)
 	if err := c.recoveryCopy.Release(ctx); err != nil {
@@ -182,12 +170,12 @@ func (c *recoveryCopier) copyChanges(ctx context.Context) {
 	}
 	c.following = follows
 	switch {
-	case ctx.Err() != nil, errors.Is(err, recoverycopy.ErrReplaced): // clusterRecovery restarts a replaced node
+	case ctx.Err() != nil, errors.Is(err, recoverycopy.ErrReplaced): // package recovery restarts a replaced node
 	case err == nil:
 		c.lastErr.Store(nil)
 	case c.lastErr.Swap(&err) == nil:
 		c.env.log.Warn("failed to copy embedded data to the external database; it cannot be recovered if the data directory is lost",
-			"at_risk", embeddedOnlyData, "why", recoverycopy.DescribeError(err), "hint", "run pharos doctor for a fix")
+			"at_risk", recoverycopy.EmbeddedOnlyData, "why", recoverycopy.DescribeError(err), "hint", "run pharos doctor for a fix")
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/internal/repair"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
+	"github.com/pharos-registry/pharos/consistency/recovery"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/atomicfile"
 )
@@ -24,9 +25,6 @@ import (
 // ErrRepair is returned by [Node.Run] if the node has found damage that a new Node will repair, or
 // if its cluster was rebuilt, which a new Node will join.
 var ErrRepair = errors.New("the node must restart to repair its data")
-
-const rejoinAdvice = `this node lost its Raft log and rejoins once the other nodes have a leader; if too few of them still have their logs, ` +
-	`stop all nodes and run "pharos recover" on a node that does, or restore a backup`
 
 // openVerified opens the embedded database, after repairing a cluster node's damage.
 func (e *env) openVerified(ctx context.Context) (*persistence.DB, func() error, error) {
@@ -49,7 +47,7 @@ func (e *env) scheduleRepair(ctx context.Context, err error) error {
 	dir := e.settings.Data.Dir
 	files, source := []string{datadir.Database, datadir.Database + "-wal", datadir.Database + "-shm", datadir.Checksums}, "its Raft log"
 	switch {
-	case errors.Is(err, errClusterEnded):
+	case errors.Is(err, recovery.ErrClusterEnded):
 		kept, failed := repair.ScheduleReplaced(dir, append(files, datadir.NodeID, datadir.Raft, datadir.RaftMark)...)
 		if failed != nil {
 			return errors.Join(err, failed)
@@ -73,14 +71,4 @@ func (e *env) scheduleRepair(ctx context.Context, err error) error {
 	}
 	e.log.Error("found damaged data; this node is rebuilding itself", "error", err, "from", source, "kept", kept)
 	return ErrRepair
-}
-
-func (p *clusterPart) withRejoinAdvice(err error) error {
-	if p.rejoining.Load() {
-		return fmt.Errorf("%w: %s", err, rejoinAdvice)
-	}
-	if p.recovery.lastWait.Load() != nil && !p.raft.HasLeader() {
-		return fmt.Errorf("%w: %s", err, rebuildAdvice)
-	}
-	return err
 }

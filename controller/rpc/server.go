@@ -70,8 +70,7 @@ type Options struct {
 
 	Place func() (i, of int) // returns this node's index and the node count; nil for a single node
 
-	Drained    *atomic.Bool // while true, new connections are closed; may be nil
-	Evacuating *atomic.Bool // while true, new connections are closed; set by the node itself rather than an operator; may be nil
+	Redirects func() bool // while it returns true, new connections are closed; may be nil
 
 	Backlog Backlog // nil on a standalone server
 

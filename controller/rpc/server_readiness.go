@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/pharos-registry/pharos/consistency/readiness"
 	"github.com/pharos-registry/pharos/middleware"
 )
 
@@ -23,8 +24,7 @@ var errBehind = newThrownError(codeUnregistered, "this node has not applied the 
 
 // isDraining reports whether clients are being sent to other nodes.
 func (s *Server) isDraining() bool {
-	return (s.o.Drained != nil && s.o.Drained.Load()) || (s.o.Evacuating != nil && s.o.Evacuating.Load()) ||
-		(s.o.Backlog != nil && s.o.Backlog.NeedsSubstitute())
+	return (s.o.Redirects != nil && s.o.Redirects()) || (s.o.Backlog != nil && s.o.Backlog.NeedsSubstitute())
 }
 
 // awaitBacklog waits until this node has applied the changes that it knows of. If that takes too long, it
@@ -68,7 +68,7 @@ func (s *Server) unreadyError(t *Type, c *Call) error {
 		return errStarting
 	}
 	reason := s.o.Ready()
-	if _, isStarting := errors.AsType[middleware.StartingError](reason); isStarting || reason == nil {
+	if _, isStarting := errors.AsType[readiness.StartingError](reason); isStarting || reason == nil {
 		return errStarting
 	}
 	if s.stopping() && (!c.isFromPython() || t.Name == typeHealthCheck || t.Name == typeServerCheck) {

@@ -7,10 +7,14 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
+
+// FinalTimeout limits a write to the copy by a node that is stopping or has lost its leader.
+const FinalTimeout = 2 * time.Second
 
 // rowContext is the associated data of an encrypted row.
 const rowContext = "pharos_copy"

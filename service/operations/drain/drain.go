@@ -6,23 +6,19 @@ package drain
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
+	"github.com/pharos-registry/pharos/consistency/readiness"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/operations/nodes"
 )
-
-// ErrDrained is the readiness error of a drained node.
-var ErrDrained = errors.New("this node is drained")
 
 // rpcStatus is the peer RPC that returns a node's Status. A non-nil argument first sets the drain
 // state.
@@ -37,30 +33,25 @@ const (
 
 // Options configures a Service.
 type Options struct {
-	Self         string
-	Peers        *peers.Nodes
-	On           *atomic.Bool // set while this node is drained; read by its probes and HTTP ports
-	MovesClients *atomic.Bool // set while the drain also applies to gRPC clients; read by their listener
-	Ready        func() error
-	Clients      nodes.Clients
-	Logger       *slog.Logger
+	Self      string
+	Peers     *peers.Nodes
+	Readiness *readiness.Tracker // holds the drain state, which the probes and the client ports read
+	Ready     func() error
+	Clients   nodes.Clients
+	Logger    *slog.Logger
 
 	// The following fields are nil on a standalone server.
 	Members *cluster.Membership
 	Peer    *peer.Node
 	Log     *raftlog.Node
 
-	// Evacuating is set while this node moves its clients to healthier nodes. If Evacuating is nil,
-	// evacuation is disabled and ReleasePolls is not used.
-	Evacuating   *atomic.Bool
+	// If Stale is nil, evacuation is disabled and ReleasePolls is not used.
 	Stale        func() error // returns why this node's data may be stale, or nil if it is current
 	ReleasePolls func()       // completes all long polls and closes their connections
 
 	Unfit      func() error // returns why a healthier node should have the clients; defaults to Ready and Stale
 	Unwritable func() bool  // reports whether the disk is full or rejects writes; optional
 	Overdue    func() bool  // reports whether this node has long been unable to apply a change; optional
-
-	HasHealthierPeer *atomic.Bool // set while another node would serve clients better; optional
 }
 
 // Service drains nodes.
@@ -104,12 +95,11 @@ func (s *Service) peerStatus(draining *bool) peerStatus {
 
 // applyAndGetStatus sets this node's drain state, unless draining is nil, and returns its status.
 func (s *Service) applyAndGetStatus(draining *bool) Status {
-	if draining != nil && s.o.MovesClients.Swap(*draining) != *draining {
-		s.o.On.Store(*draining)
+	if draining != nil && s.o.Readiness.SetDrained(*draining) {
 		s.o.Logger.Info("drain state changed", "drained", *draining)
 		s.wakeLoop()
 	}
-	st := Status{Node: s.o.Self, Draining: s.o.On.Load(), Ready: s.o.Ready() == nil, Leader: s.isLeader(), Connections: s.o.Clients.Count()}
+	st := Status{Node: s.o.Self, Draining: s.o.Readiness.IsDrained(), Ready: s.o.Ready() == nil, Leader: s.isLeader(), Connections: s.o.Clients.Count()}
 	st.Current = s.o.Stale == nil || s.o.Stale() == nil
 	_, st.Stalled = s.diskState()
 	st.Done = st.Draining && !st.Leader && st.Connections == 0
@@ -154,7 +144,7 @@ func (s *Service) Start(ctx context.Context, node string, force bool) (Status, e
 // PrepareStop drains this node, except that it keeps its gRPC clients and accepts new ones. It is for a
 // node that is about to stop, while a proxy may be skipping all other nodes.
 func (s *Service) PrepareStop() {
-	s.o.On.Store(true)
+	s.o.Readiness.DrainForStop()
 	s.wakeLoop()
 }
 
@@ -207,7 +197,7 @@ func (s *Service) availableVoters(ctx context.Context, excluded string) (availab
 // Run redirects clients while this node is drained or evacuating, until ctx is canceled. A drained
 // node also transfers its leadership, and an evacuating node releases its long polls.
 func (s *Service) Run(ctx context.Context) error {
-	if s.o.Peer != nil && s.o.Evacuating != nil {
+	if s.o.Peer != nil && s.o.Stale != nil {
 		var wg sync.WaitGroup
 		defer wg.Wait()
 		wg.Go(func() { s.watchHealth(ctx) })
@@ -215,18 +205,18 @@ func (s *Service) Run(ctx context.Context) error {
 	redirectedAt := map[string]time.Time{}
 	for attempt := 0; ; attempt++ {
 		var next <-chan time.Time
-		if s.o.On.Load() {
+		if s.o.Readiness.IsDrained() {
 			s.transferLeadership(ctx, attempt)
 		}
-		if s.isEvacuating() {
+		if s.o.Readiness.IsEvacuating() {
 			s.o.ReleasePolls()
 		}
-		if s.o.MovesClients.Load() || s.isEvacuating() {
+		if s.o.Readiness.RedirectsClients() {
 			s.redirectBatch(redirectedAt)
 		} else {
 			clear(redirectedAt)
 		}
-		if s.o.On.Load() || s.isEvacuating() {
+		if s.o.Readiness.IsDrained() || s.o.Readiness.IsEvacuating() {
 			next = time.After(stepInterval)
 		}
 		select {

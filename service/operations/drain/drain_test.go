@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/raftlog"
+	"github.com/pharos-registry/pharos/consistency/readiness"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/operations/drain"
@@ -82,7 +83,7 @@ type node struct {
 }
 
 func (n *node) options() drain.Options {
-	return drain.Options{Self: n.address, Peers: peers.Alone(n.address), On: new(atomic.Bool), MovesClients: new(atomic.Bool), Clients: &n.clients, Logger: slog.New(slog.DiscardHandler), Ready: func() error {
+	return drain.Options{Self: n.address, Peers: peers.Alone(n.address), Readiness: readiness.New(readiness.Options{}), Clients: &n.clients, Logger: slog.New(slog.DiscardHandler), Ready: func() error {
 		if n.unready.Load() {
 			return errors.New("not ready")
 		}
@@ -238,11 +239,11 @@ func TestEvacuationNeedsAPeerThatStaysHealthier(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, start := st.New(t, 3), time.Now()
-				var evacuating atomic.Bool
+				state := readiness.New(readiness.Options{})
 				var all []*drain.Service
 				for i, x := range c.Nodes {
 					o := (&node{address: x.Address}).options()
-					o.Peers, o.Members, o.Peer, o.Evacuating, o.ReleasePolls = x.Peers, x.Members, x.Peer, &evacuating, func() {}
+					o.Peers, o.Members, o.Peer, o.Readiness, o.ReleasePolls = x.Peers, x.Members, x.Peer, state, func() {}
 					o.Unwritable = func() bool { return tt.fullDisks }
 					o.Stale = func() error {
 						if i > 0 && tt.healthy(i, int(time.Since(start).Seconds())) {
@@ -257,7 +258,7 @@ func TestEvacuationNeedsAPeerThatStaysHealthier(t *testing.T) {
 				faketime.Pass(10 * time.Second)
 				for range 20 {
 					faketime.Pass(time.Second)
-					st.Equal(t, "evacuating", evacuating.Load(), tt.want)
+					st.Equal(t, "evacuating", state.IsEvacuating(), tt.want)
 				}
 			})
 		})

@@ -3,7 +3,6 @@ package drain
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -13,9 +12,6 @@ import (
 // A failed readiness probe does not move open connections. A node that cannot serve, or whose data
 // may be stale, therefore redirects its clients as in a drain, but only while a healthier node
 // exists. A fault that all nodes share, even at slightly different times, moves no client.
-
-// ErrEvacuating is the readiness error of a node that is moving its clients to healthier nodes.
-var ErrEvacuating = errors.New("this node is moving its clients to healthier nodes because its data may be stale")
 
 const (
 	// evacuationDelay is how long a node must be unhealthy before it evacuates. The delay outlasts
@@ -56,9 +52,7 @@ func (s *Service) watchHealth(ctx context.Context) {
 			s.setEvacuating(reason)
 		}
 		hasHealthierPeer := len(w.healthierSince) > 0
-		if s.o.HasHealthierPeer != nil {
-			s.o.HasHealthierPeer.Store(hasHealthierPeer)
-		}
+		s.o.Readiness.SetHealthierPeer(hasHealthierPeer)
 		if hasHealthierPeer && s.o.Overdue != nil && s.o.Overdue() {
 			s.o.ReleasePolls() // the next polls are relayed
 		}
@@ -90,7 +84,7 @@ func (s *Service) evacuationReason(ctx context.Context, w *healthWatch) error {
 	// An evacuation continues while any peer is healthier. It starts only after the delays, which are
 	// shorter for a stalled disk.
 	switch {
-	case s.isEvacuating() && len(since) > 0,
+	case s.o.Readiness.IsEvacuating() && len(since) > 0,
 		local.Stalled && stable >= stallDelay,
 		time.Since(w.lastFit) >= evacuationDelay && stable >= stableDelay:
 		return s.checkFit() // this node may have recovered while it waited for its peers
@@ -109,7 +103,7 @@ func (s *Service) checkFit() error {
 
 func (s *Service) setEvacuating(reason error) {
 	evacuate := reason != nil
-	if s.o.Evacuating.Swap(evacuate) == evacuate {
+	if !s.o.Readiness.SetEvacuating(evacuate) {
 		return
 	}
 	if evacuate {
@@ -136,7 +130,7 @@ func (s *Service) healthierPeers(ctx context.Context, local *peerStatus) (health
 	faster, stalled := s.diskState()
 	// A stalled node starts to evacuate only if a peer's disk is healthy. During an evacuation, the peers'
 	// disks are ignored, because one slow probe must not bring the clients back.
-	needsFasterDisk := stalled && !s.isEvacuating()
+	needsFasterDisk := stalled && !s.o.Readiness.IsEvacuating()
 	others, _ := s.statuses.Others(ctx, nil) // a missing node is not healthier
 	for _, a := range others {
 		bothUnwritable := local.Ready && local.Unwritable && a.Value.Unwritable
@@ -148,5 +142,3 @@ func (s *Service) healthierPeers(ctx context.Context, local *peerStatus) (health
 	}
 	return healthier
 }
-
-func (s *Service) isEvacuating() bool { return s.o.Evacuating != nil && s.o.Evacuating.Load() }

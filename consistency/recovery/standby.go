@@ -1,4 +1,4 @@
-package node
+package recovery
 
 import (
 	"context"
@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/persistence"
 )
 
@@ -20,16 +19,16 @@ type standby struct {
 func (s *standby) isActive() bool { return s.active.Load() }
 
 // update must follow a successful read of the copy.
-func (s *standby) update(ctx context.Context, p *clusterPart) {
+func (s *standby) update(ctx context.Context, r *Recovery) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	isWritable := func(h persistence.SourceState) bool { return h.Master && h.Down == nil && h.Unwritable == nil }
-	isTwin := p.embeddedDB.Standing().Follows() && p.leaderless.current.isSet() // other followers are about to form a cluster
-	if !s.isActive() && !isTwin && slices.ContainsFunc(p.mainDB.Health(ctx), isWritable) {
+	isTwin := r.o.EmbeddedDB.Standing().Follows() && r.leaderless.current.isSet() // other followers are about to form a cluster
+	if !s.isActive() && !isTwin && slices.ContainsFunc(r.o.MainDB.Health(ctx), isWritable) {
 		return
 	}
-	v, empty, first, hasCluster := p.members.View(), 1, true, false
-	for _, a := range cluster.Ask[struct{}, quorumStatus](ctx, p.members, p.peer, rpcQuorum, struct{}{}) {
+	v, empty, first, hasCluster := r.o.Members.View(), 1, true, false
+	for _, a := range r.AskQuorum(ctx) {
 		if a.Err == nil {
 			empty, first, hasCluster = empty+1, first && v.Self < a.Address, hasCluster || a.Value.Voters > 0
 		}

@@ -1,11 +1,10 @@
-package node
+package recovery
 
 import (
 	"context"
 	"sync/atomic"
 	"time"
 
-	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
@@ -32,31 +31,25 @@ func (f *expiringFlag) isSet() bool {
 }
 
 // leaderlessStart determines what a node on an external database may do before it has found a leader.
-// The node's disk may lack an approval policy, so it relies on the recovery copy instead.
+// The node's disk may lack an approval policy, so it relies on the recovery copy instead. With embedded
+// storage, no flag is ever set.
 type leaderlessStart struct {
-	cluster *clusterPart
+	recovery *Recovery
 
 	borrowed   atomic.Pointer[string] // the version of the copy that an empty node has loaded
 	current    expiringFlag           // this node has everything that is in its cluster's copy
 	rebuilding expiringFlag           // this node serves while the surviving nodes restart
 }
 
-// open registers the loop. With embedded storage it is not called, and no flag is ever set.
-func (s *leaderlessStart) open(p *clusterPart) {
-	s.cluster = p
-	s.borrowed.Store(new(""))
-	p.env.clusterLoops = append(p.env.clusterLoops, s.run)
-}
-
 // borrow implements raftlog.Options.Waiting.
 func (s *leaderlessStart) borrow(ctx context.Context) {
-	s.cluster.recovery.borrow(ctx)
-	s.borrowed.Store(new(s.cluster.recovery.arbiter.Borrowed()))
+	s.recovery.borrow(ctx)
+	s.borrowed.Store(new(s.recovery.arbiter.Borrowed()))
 }
 
 // run updates the flags until this node has caught up with a leader.
 func (s *leaderlessStart) run(ctx context.Context) error {
-	for sleep.For(ctx, proofInterval) && !s.cluster.caughtUp.Load() {
+	for sleep.For(ctx, proofInterval) && !s.recovery.o.Startup.HasCaughtUp() {
 		expiry := time.Now().Add(proofLifetime)
 		if !s.matchesCopy(ctx) {
 			s.current.reset()
@@ -73,21 +66,21 @@ func (s *leaderlessStart) run(ctx context.Context) error {
 // matchesCopy reports whether this node has all content of its cluster's recovery copy. It returns false
 // unless the node started without a leader, still has none, and has stored data.
 func (s *leaderlessStart) matchesCopy(ctx context.Context) bool {
-	p := s.cluster
-	if !p.startedLeaderless.Load() || p.raft.HasLeader() || !p.hasStoredData() {
+	r := s.recovery
+	if !r.o.Startup.StartedLeaderless() || r.raft.HasLeader() || !r.o.Startup.HasStoredData() {
 		return false
 	}
-	current, err := p.recovery.arbiter.IsCurrent(ctx, p.raft.Applied(), *s.borrowed.Load())
+	current, err := r.arbiter.IsCurrent(ctx, r.raft.Applied(), *s.borrowed.Load())
 	if err != nil {
-		p.env.log.Debug("failed to compare this node's data with the recovery copy", "error", err)
+		r.o.Log.Debug("failed to compare this node's data with the recovery copy", "error", err)
 	}
 	return current
 }
 
-// knowsPolicies reports whether the recovery copy vouches for this node's approval policies. It no
+// KnowsPolicies reports whether the recovery copy vouches for this node's approval policies. It no
 // longer does once there is a leader, whose snapshot may be older than the copy.
-func (s *leaderlessStart) knowsPolicies() bool {
-	return s.current.isSet() && !s.cluster.raft.HasLeader()
+func (r *Recovery) KnowsPolicies() bool {
+	return r.leaderless.current.isSet() && !r.raft.HasLeader()
 }
 
 // awaitsRebuild reports whether this node is waiting for the cluster to be rebuilt from the recovery copy.
@@ -95,8 +88,8 @@ func (s *leaderlessStart) knowsPolicies() bool {
 // have a log to elect a leader. An ordinary election must not count: this node would pass its readiness
 // probe, and a rolling update would delete the next voter too early.
 func (s *leaderlessStart) awaitsRebuild(ctx context.Context) bool {
-	p := s.cluster
-	if p.voterCount() > 0 || p.check(noDiscovery) != nil {
+	r := s.recovery
+	if r.VoterCount() > 0 || !r.o.Startup.ServesDiscovery() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
@@ -104,7 +97,7 @@ func (s *leaderlessStart) awaitsRebuild(ctx context.Context) bool {
 	responding := 1 // includes this node
 	survivors := 0  // peers that still have the old cluster's log
 	voters := 0     // the largest voter count that a survivor reports
-	for _, a := range cluster.Ask[struct{}, quorumStatus](ctx, p.members, p.peer, rpcQuorum, struct{}{}) {
+	for _, a := range r.AskQuorum(ctx) {
 		if a.Value.HasLeader {
 			return false
 		}
@@ -116,7 +109,7 @@ func (s *leaderlessStart) awaitsRebuild(ctx context.Context) bool {
 			voters = max(voters, a.Value.Voters)
 		}
 	}
-	existing, _ := p.members.Existing(ctx)
+	existing, _ := r.o.Members.Existing(ctx)
 	mostRespond := responding > existing/2
 	quorumLost := survivors <= voters/2
 	// The survivors restart without their data during a rebuild, so a rebuild in progress needs no survivor.
