@@ -11,8 +11,8 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/node/internal/httpstop"
-	"github.com/pharos-registry/pharos/cmd/node/internal/stopdelay"
 	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/consistency/stopdelay"
 )
 
 // shutdown stops a running node. It winds down the HTTP ports before it stops the other parts, which the
