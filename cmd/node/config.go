@@ -32,6 +32,8 @@ type configDeps struct {
 	auth       *auth.Service
 	tombstones *namespace.Tombstones
 	places     config.Places
+
+	countServices func(namespace string) int
 }
 
 func newConfig(ctx context.Context, e *env, store *dataStore, c *clusterPart, deps *configDeps) (p *configPart, err error) {
@@ -67,6 +69,7 @@ func (p *configPart) loadConfigs(ctx context.Context, deps *configDeps) error {
 		Store:     p.store.Main, Log: p.env.log, Leads: p.cluster.isLeader,
 		Elected: p.cluster.leaderChanged, Shared: p.store.mainDB != p.store.embeddedDB,
 		Cache: set.Cache, MaxContent: set.MaxContent, MaxGray: set.GrayVersions, Gate: p.checkDirectWrite, Places: deps.places,
+		CountServices: deps.countServices,
 		Quotas: persistence.Quotas{
 			Cluster: int64(set.ClusterQuota), Group: int64(set.GroupQuota),
 			Tenant: int64(set.TenantQuota), Percent: int64(set.ExpansionPercent),

@@ -67,6 +67,11 @@ func (p *namingPart) serviceIfEnabled() *naming.Service {
 	return p.service
 }
 
+// countServices counts the services of a namespace that have instances, or a definition that outlives them.
+func (p *namingPart) countServices(id string) int {
+	return p.service.Sum(naming.Scope{Namespace: id}).Kept
+}
+
 // openRegistry builds the naming service and loads its persistent data.
 func (p *namingPart) openRegistry(deps namingDeps) (err error) {
 	set := p.env.settings.Naming

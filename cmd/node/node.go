@@ -182,7 +182,7 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 		return err
 	}
 	if n.config, err = newConfig(ctx, e, store, c, &configDeps{
-		auth: n.auth.service, tombstones: n.tombstones, places: n.naming.rolloutPlaces(),
+		auth: n.auth.service, tombstones: n.tombstones, places: n.naming.rolloutPlaces(), countServices: n.naming.countServices,
 	}); err != nil {
 		return err
 	}

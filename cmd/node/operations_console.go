@@ -6,6 +6,7 @@ import (
 	"github.com/pharos-registry/pharos/service/console/bulk"
 	"github.com/pharos-registry/pharos/service/console/changes"
 	"github.com/pharos-registry/pharos/service/console/live"
+	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -37,7 +38,13 @@ const changeHistoryFile = "timeline.bin"
 
 // buildChangeHistory builds the change history and the namespace service, which depend on each other.
 func (n *Node) buildChangeHistory() {
-	n.operations.namespaces = newNamespaces(n.store, n.cluster, n.naming.service, n.config.service, n.governance.sla)
+	o := namespace.Options{
+		Store: n.store.Main, CountServices: n.naming.countServices, Records: n.store.recordStore(), BeforeRemoval: n.governance.sla.EndNamespace,
+	}
+	if n.storage.external == nil {
+		o.CountConfigs = n.config.service.CountOf
+	}
+	n.operations.namespaces = namespace.New(o)
 	n.operations.history = changes.New(changes.Options{
 		File:  filepath.Join(n.env.settings.Data.Dir, changeHistoryFile),
 		Peers: n.cluster.allNodes, Audit: n.auth.audit, Log: n.env.log, Masker: n.masker,
@@ -47,9 +54,6 @@ func (n *Node) buildChangeHistory() {
 		Listeners: n.governance.listeners, Guards: n.governance.configGuards,
 		Changed: func(e *changes.Event) { n.operations.monitor.HistoryChanged(e.Subject) },
 	})
-	guardDeletedNames(deletedNameDeps{
-		namespaces: n.operations.namespaces, tombstones: n.tombstones, history: n.operations.history,
-		auth: n.auth.service, approvalGate: n.config.approvalGate, intentions: n.naming.intentions,
-	})
+	n.operations.history.GuardDeletedNames(n.tombstones, n.config.approvalGate, n.naming.intentions)
 	n.env.loops, n.env.closers = append(n.env.loops, n.operations.history.Run), append(n.env.closers, n.operations.history.Close)
 }

@@ -146,10 +146,6 @@ func (a *Applier) checkRequest(ctx context.Context, c *ChangeSet, authorize Perm
 	return err
 }
 
-// CountServicesWith registers the function that counts the services of a namespace. Call it before the node
-// serves requests.
-func (s *Service) CountServicesWith(count func(tenant string) int) { s.countServices = count }
-
 // checkNamespaceInUse returns ErrNoNamespace for a namespace that was never created, and has neither configs
 // nor services.
 func (s *Service) checkNamespaceInUse(ctx context.Context, tenant string) error {
@@ -157,7 +153,7 @@ func (s *Service) checkNamespaceInUse(ctx context.Context, tenant string) error 
 	if !errors.Is(missing, ErrNoNamespace) {
 		return missing
 	}
-	if s.countServices != nil && s.countServices(tenant) > 0 {
+	if s.o.CountServices != nil && s.o.CountServices(tenant) > 0 {
 		return nil
 	}
 	if n, err := s.db.CountOf(ctx, tenant); n > 0 || err != nil {

@@ -35,6 +35,8 @@ type Options struct {
 
 	// Places resolves the labels and zones of rollouts; FollowPlaces keeps them up to date.
 	Places Places
+	// CountServices returns the number of services in a namespace. It may be nil.
+	CountServices func(tenant string) int
 
 	// Shared is set if other programs write to the same database. The cache sees their changes only
 	// after a delay.
@@ -82,8 +84,6 @@ type Service struct {
 	onApplied func(context.Context, *Set)
 	checkers  []Checker
 	valid     textutil.Memo[struct{}] // the contents that have recently passed the checks
-
-	countServices func(tenant string) int // may be nil
 
 	bulkWrites *semaphore.Weighted // limits the connections that change sets use
 

@@ -18,18 +18,16 @@ type cacheEntry struct {
 	tenants atomic.Pointer[[]persistence.Tenant] // nil until first loaded; the slice is immutable
 }
 
-// Keep enables caching of the namespace list, and makes the service obtain config counts from
-// configCount, when it knows them, instead of counting rows. Keep may be used only if no other
-// application writes to db, and must be called before the first write.
-func (s *Service) Keep(db *persistence.DB, configCount func(id string) (n int64, known bool)) {
-	s.cache = &cache{configCount: configCount}
-	invalidate := func() { s.cache.entry.Store(&cacheEntry{}) }
+func newCache(db *persistence.DB, configCount func(id string) (n int64, known bool)) *cache {
+	c := &cache{configCount: configCount}
+	invalidate := func() { c.entry.Store(&cacheEntry{}) }
 	invalidate()
 	db.Watch(func(e *persistence.Event) {
 		if e.Kind == persistence.NamespacesChanged {
 			invalidate()
 		}
 	})
+	return c
 }
 
 // tenants returns the rows of all namespaces. The caller must not modify them.

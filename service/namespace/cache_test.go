@@ -23,8 +23,8 @@ func TestCachedListMatchesDatabase(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, r, ctx := servicetest.New(t, 1), rand.New(rand.NewPCG(6, 1)), t.Context()
-		n, cached := c.Nodes[0], namespace.New(store.Plain(c.DB), func(string) int { return 0 })
-		cached.Keep(c.DB, n.Config.CountOf)
+		n := c.Nodes[0]
+		cached := namespace.New(namespace.Options{Store: store.Plain(c.DB), CountServices: func(string) int { return 0 }, CountConfigs: n.Config.CountOf})
 		compare := func() {
 			got, err := cached.List(ctx)
 			servicetest.Must(t, err)

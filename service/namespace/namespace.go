@@ -9,6 +9,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/base/store"
 )
 
@@ -38,16 +39,38 @@ type Namespace struct {
 type Service struct {
 	store         *store.Store
 	countServices func(id string) int
+	records       records.Store
 	beforeRemoval func(ctx context.Context, id string) error
-	cache         *cache // nil unless Keep was called
+	cache         *cache // nil without Options.CountConfigs
 
 	tombstones  *Tombstones // records deleted namespaces; nil unless TrackDeletions was called
 	lastDeleted func(id string) time.Time
 }
 
-// New returns a Service. countServices returns the number of services in a namespace.
-func New(rows *store.Store, countServices func(id string) int) *Service {
-	return &Service{store: rows, countServices: countServices}
+// Options configures a Service.
+type Options struct {
+	Store         *store.Store        // the main database
+	CountServices func(id string) int // returns the number of services in a namespace
+
+	// CountConfigs enables caching of the namespace list, and supplies the config counts when it knows them,
+	// so that no rows are counted. Set it only if no other application writes to Store.
+	CountConfigs func(id string) (n int64, known bool)
+
+	// Records holds the records that are removed with their namespace. They are in the embedded database,
+	// even if an external database is configured. The zero value means that there are none.
+	Records records.Store
+	// BeforeRemoval deletes a namespace's other data before the namespace is removed. If it fails, the
+	// namespace is not removed. It may be nil.
+	BeforeRemoval func(ctx context.Context, id string) error
+}
+
+// New returns a Service.
+func New(o Options) *Service {
+	s := &Service{store: o.Store, countServices: o.CountServices, records: o.Records, beforeRemoval: o.BeforeRemoval}
+	if o.CountConfigs != nil {
+		s.cache = newCache(o.Store.DB, o.CountConfigs)
+	}
+	return s
 }
 
 // List returns the public namespace, followed by the others in database order.
@@ -182,10 +205,6 @@ func (s *Service) Update(ctx context.Context, id, name string, desc *string) err
 	return storageError(err)
 }
 
-// BeforeRemoval registers fn to delete a namespace's other data before the namespace is removed. If
-// fn fails, the namespace is not removed.
-func (s *Service) BeforeRemoval(fn func(ctx context.Context, id string) error) { s.beforeRemoval = fn }
-
 // Remove deletes an empty namespace. It rejects a nonempty one with service.Conflict, because its
 // content would still be served but be invisible in the console. Removing a namespace that does not
 // exist is not an error.
@@ -197,7 +216,7 @@ func (s *Service) Remove(ctx context.Context, id string) error {
 	return storageError(err)
 }
 
-// prepareRemoval checks that a namespace is empty, runs the BeforeRemoval hook, and writes the
+// prepareRemoval checks that a namespace is empty, removes its other data, and writes the
 // tombstone. It does nothing for a missing namespace or the public namespace, and only checks
 // emptiness for a custom namespace with the ID "public".
 func (s *Service) prepareRemoval(ctx context.Context, id string) error {
@@ -221,12 +240,26 @@ func (s *Service) prepareRemoval(ctx context.Context, id string) error {
 	if n.ID == service.PublicNamespace { // a row with this ID does not own the records of the default namespace
 		return nil
 	}
-	if s.beforeRemoval != nil {
-		if err := s.beforeRemoval(ctx, n.ID); err != nil {
+	if err := s.removeData(ctx, n.ID); err != nil {
+		return service.Stored(err)
+	}
+	return s.tombstones.recordDeletion(ctx, n.ID)
+}
+
+// removeData removes the records of a namespace, and then runs Options.BeforeRemoval.
+func (s *Service) removeData(ctx context.Context, id string) error {
+	if s.records.Registry != nil {
+		if err := s.records.Current(ctx); err != nil {
+			return err
+		}
+		if err := s.records.Registry.RemoveNamespace(ctx, id); err != nil {
 			return err
 		}
 	}
-	return s.tombstones.recordDeletion(ctx, n.ID)
+	if s.beforeRemoval == nil {
+		return nil
+	}
+	return s.beforeRemoval(ctx, id)
 }
 
 func checkName(name string) error {

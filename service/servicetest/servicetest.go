@@ -74,9 +74,9 @@ func New(t *testing.T, size int) *Cluster {
 	t.Cleanup(func() { Must(t, c.Auth.Close()) })
 	c.Masker, err = mask.New([]string{"password"})
 	Must(t, err)
-	c.Namespaces = namespace.New(store.Plain(db), func(id string) int {
+	c.Namespaces = namespace.New(namespace.Options{Store: store.Plain(db), CountServices: func(id string) int {
 		return len(c.Nodes[0].Naming.Shown(func(k naming.Key) bool { return k.Namespace == id }))
-	})
+	}})
 	network, list := peertest.NewNetwork(), cluster.Static{}
 	for i := range size {
 		list = append(list, fmt.Sprintf("10.0.0.%d:8848", i))

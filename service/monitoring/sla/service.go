@@ -336,8 +336,19 @@ func (s *Service) Measures(k naming.Key) bool {
 	return r != nil && !r.Ended && !deleted
 }
 
-// Measured returns the services of a namespace that are still being measured.
-func (s *Service) Measured(namespace string) (all []naming.Key) {
+// EndNamespace stops measuring the services of a namespace that is being deleted, on all nodes.
+func (s *Service) EndNamespace(ctx context.Context, namespace string) error {
+	for _, k := range s.measuredIn(namespace) {
+		key := persistence.ServiceKey{Namespace: namespace, Group: k.Group, Name: k.Service}
+		if _, err := s.o.Store.Write(ctx, persistence.RemoveService{ServiceKey: key, ByHand: true}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// measuredIn returns the services of a namespace that are still being measured.
+func (s *Service) measuredIn(namespace string) (all []naming.Key) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	for k, r := range s.records {
