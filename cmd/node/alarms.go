@@ -19,6 +19,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/governance/catalog"
 	"github.com/pharos-registry/pharos/service/monitoring/alarm"
+	"github.com/pharos-registry/pharos/service/monitoring/clients"
 	"github.com/pharos-registry/pharos/service/monitoring/detect"
 	"github.com/pharos-registry/pharos/service/monitoring/notify"
 	"github.com/pharos-registry/pharos/service/monitoring/sla"
@@ -45,6 +46,7 @@ type alarmDeps struct {
 	sla          *sla.Service
 	history      alarmHistory
 	namespaces   *namespace.Service
+	clientList   *clients.Service
 	nodeState    func() nodes.State
 	certificates func() []*x509.Certificate
 	workflows    detect.Workflows
@@ -72,6 +74,7 @@ func (p *alarmPart) open(ctx context.Context) (err error) {
 		},
 		Writes:  func(role string, r auth.Resource) bool { return p.deps.auth.RoleAllows(role, r, auth.Write) },
 		Console: p.consoleURL(), Incomplete: p.deps.naming.Incomplete,
+		RejectedTokens: p.deps.clientList.RejectedTokenClients, DeniedProviders: p.deps.clientList.ServicesOfDeniedProviders,
 		Causes: p.deps.history.causes, Namespaces: p.deps.namespaces,
 		Changes: p.deps.history.changes, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged,
 	}

@@ -34,12 +34,12 @@
 //   - dnsPart: managed zones and the DNS server; see dnsDeps.
 //   - governancePart: the catalog, config listeners, change requests, rollouts, intentions and
 //     availability; see governanceDeps.
-//   - alarmPart: alarms and their notifications; see alarmDeps.
 //   - rpcPart: the gRPC server; see rpcDeps. It also receives the tlsPart.
+//   - alarmPart: alarms and their notifications; see alarmDeps.
 //
-// Node then builds the services that span several parts (operations*.go), and last the HTTP API
-// (http_*.go). The change history and the namespace service are built earlier, because the alarmPart
-// reads the history.
+// Node also builds the services that span several parts (operations*.go), and last the HTTP API
+// (http_*.go). The change history, the namespace service and the client list precede the alarmPart,
+// which reads them.
 //
 // The rules that connect services are in their areas. Alarm sources are in service/monitoring/detect,
 // and the doctor's checks of this node are in service/monitoring/selfcheck, which nodeFacts supplies

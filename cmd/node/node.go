@@ -126,7 +126,9 @@ func (n *Node) build() (err error) {
 	}); err != nil {
 		return err
 	}
-	n.buildOperations()
+	if err = n.buildOperations(ctx); err != nil {
+		return err
+	}
 	return n.openAPI()
 }
 
@@ -168,7 +170,7 @@ func (n *Node) buildSecurity(ctx context.Context) (err error) {
 	return err
 }
 
-// buildServices builds naming, config, DNS, governance, the change history and alarms.
+// buildServices builds naming, config, DNS, governance and the change history.
 func (n *Node) buildServices(ctx context.Context) (err error) {
 	e, store, c := n.env, n.store, n.cluster
 	if n.tombstones, err = namespace.OpenTombstones(ctx, namespace.TombstoneOptions{
@@ -202,17 +204,7 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 	}
 	n.governance.openMCP(n.tombstones)
 	n.buildChangeHistory()
-	n.alarms, err = newAlarms(ctx, e, store, c, &alarmDeps{
-		auth: n.auth.service, naming: n.naming.service, config: n.config.service,
-		catalog: n.governance.catalog, sla: n.governance.sla,
-		workflows: detect.Workflows{
-			Rollouts: n.governance.rollouts, ConfigGuards: n.governance.configGuards, ChangeRequests: n.governance.changeRequests, Journal: n.config.journal,
-		},
-		nodeState: n.naming.nodeState, certificates: n.tls.certificateSource(),
-		namespaces: n.operations.namespaces,
-		history:    alarmHistory{n.operations.history.Feed(store.mainDB), n.operations.history.Causes(n.governance.usage)},
-	})
-	return err
+	return nil
 }
 
 // Leads reports whether this node is the Raft leader. A standalone server always is.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"path/filepath"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/console/changes"
 	"github.com/pharos-registry/pharos/service/console/live"
 	"github.com/pharos-registry/pharos/service/monitoring/clients"
+	"github.com/pharos-registry/pharos/service/monitoring/detect"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/operations/agreement"
@@ -45,7 +47,7 @@ type enabledServices struct {
 	naming    *naming.Service
 }
 
-func (n *Node) buildOperations() {
+func (n *Node) buildOperations(ctx context.Context) error {
 	n.operations.enabled.naming = n.naming.serviceIfEnabled()
 	n.operations.enabled.config = n.config.serviceIfEnabled()
 	if n.operations.enabled.config != nil {
@@ -55,6 +57,9 @@ func (n *Node) buildOperations() {
 		config: n.config.service, naming: n.naming.service, syncer: n.naming.syncer,
 	})
 	n.buildStatus()
+	if err := n.buildAlarms(ctx); err != nil {
+		return err
+	}
 	n.buildRecovery()
 	n.buildDiagnosis()
 	n.buildConsole()
@@ -63,6 +68,21 @@ func (n *Node) buildOperations() {
 		MainDB: n.store.mainDB, EmbeddedDB: n.store.embeddedDB, Records: &n.store.records,
 		Config: n.config.service, Naming: n.naming.service, Members: n.cluster.members,
 	})
+	return nil
+}
+
+func (n *Node) buildAlarms(ctx context.Context) (err error) {
+	n.alarms, err = newAlarms(ctx, n.env, n.store, n.cluster, &alarmDeps{
+		auth: n.auth.service, naming: n.naming.service, config: n.config.service,
+		catalog: n.governance.catalog, sla: n.governance.sla,
+		workflows: detect.Workflows{
+			Rollouts: n.governance.rollouts, ConfigGuards: n.governance.configGuards, ChangeRequests: n.governance.changeRequests, Journal: n.config.journal,
+		},
+		nodeState: n.naming.nodeState, certificates: n.tls.certificateSource(),
+		namespaces: n.operations.namespaces, clientList: n.operations.clientList,
+		history: alarmHistory{n.operations.history.Feed(n.store.mainDB), n.operations.history.Causes(n.governance.usage)},
+	})
+	return err
 }
 
 // buildStatus builds the services that report on nodes and clients.
@@ -89,6 +109,4 @@ func (n *Node) buildStatus() {
 		Denials: n.auth.guard.Denials(), Namespaces: n.operations.namespaces, Limiter: n.env.limiter,
 	})
 	n.env.loops = append(n.env.loops, n.auth.guard.Denials().Load(filepath.Join(n.env.settings.Data.Dir, denialsFile), n.env.log))
-	n.alarms.service.WatchRejectedTokens(n.operations.clientList.RejectedTokenClients)
-	n.alarms.service.WatchDeniedProviders(n.operations.clientList.ServicesOfDeniedProviders)
 }

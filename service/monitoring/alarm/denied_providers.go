@@ -15,13 +15,9 @@ const (
 
 const deniedParams = "cause=" + downAfterDenial
 
-// WatchDeniedProviders sets the source of the services whose providers this node has denied. The source
-// is polled only while a service is down. Call WatchDeniedProviders before Run.
-func (s *Service) WatchDeniedProviders(source func() map[naming.Key]bool) { s.deniedProviders = source }
-
 // downAndDenied returns the services that are down, and whose providers this node has denied.
 func (s *Service) downAndDenied() (down []naming.Key) {
-	if s.deniedProviders == nil {
+	if s.o.DeniedProviders == nil {
 		return nil
 	}
 	for k, st := range s.o.SLA.Troubled() {
@@ -32,7 +28,7 @@ func (s *Service) downAndDenied() (down []naming.Key) {
 	if len(down) == 0 {
 		return nil
 	}
-	denied := s.deniedProviders()
+	denied := s.o.DeniedProviders()
 	return slices.DeleteFunc(down, func(k naming.Key) bool { return !denied[k] })
 }
 

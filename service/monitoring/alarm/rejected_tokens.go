@@ -14,17 +14,14 @@ const tokenRejected = "token_rejected"
 // maxNamedClients limits the clients that the alarm names.
 const maxNamedClients = 20
 
-// WatchRejectedTokens adds a source of the clients that keep sending a rejected access token to this
-// node. One alarm names the clients of all nodes. Call it before Run.
-func (s *Service) WatchRejectedTokens(clients func() []string) {
-	s.Watch(func() []Finding {
-		names := clients()
-		if len(names) == 0 {
-			return nil
-		}
-		// The subject is shared with AccessDenied, so that Overview shows one incident.
-		return []Finding{{Cause: Cause{tokenRejected, service.Subject{Kind: AccessDenied}}, Params: clientParams(names)}}
-	})
+// findRejectedTokens reports the clients of Options.RejectedTokens. One alarm names the clients of all nodes.
+func (s *Service) findRejectedTokens() []Finding {
+	names := s.o.RejectedTokens()
+	if len(names) == 0 {
+		return nil
+	}
+	// The subject is shared with AccessDenied, so that Overview shows one incident.
+	return []Finding{{Cause: Cause{tokenRejected, service.Subject{Kind: AccessDenied}}, Params: clientParams(names)}}
 }
 
 const clientSeparator = ", "

@@ -62,6 +62,12 @@ type Options struct {
 	File       string // persists the alarm state across restarts
 	Log        *slog.Logger
 
+	// RejectedTokens returns the clients that keep sending a rejected access token to this node. It may be nil.
+	RejectedTokens func() []string
+	// DeniedProviders returns the services whose providers this node has denied. It is polled only while a
+	// service is down, and may be nil.
+	DeniedProviders func() map[naming.Key]bool
+
 	Changes ChangeSource           // if nil, receivers cannot subscribe to changes
 	Leads   func() bool            // reports whether this node sends change notifications
 	Elected func() <-chan struct{} // returns a channel that signals the next leader change
@@ -78,7 +84,6 @@ type Service struct {
 	futureSilences  sync.Map                     // silenceVersion → time.Time; see cappedEnd
 	positions       tables.Table[changeProgress] // change history positions of subscribed receivers
 	findingSources  []func() []Finding
-	deniedProviders func() map[naming.Key]bool     // may be nil
 	deletedServices sync.Map                       // maps a naming.Key to the time an operator last deleted the service, in Unix ms
 	lastNames       atomic.Pointer[namespaceNames] // used while the database is down
 	deferred        mailQueue
@@ -109,6 +114,9 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	s = &Service{
 		o: o, pendingSince: map[Cause]int64{}, absentSince: map[Cause]int64{}, deliveries: map[string]Delivery{}, changeDeliveries: map[string]Delivery{},
 		ledger: ledger{all: map[string]*entry{}, active: map[string]*entry{}, unsaved: map[string]*entry{}},
+	}
+	if o.RejectedTokens != nil {
+		s.Watch(s.findRejectedTokens)
 	}
 	s.load()
 	o.Store.DB.Observe(s.recordDeletion)
