@@ -8,9 +8,12 @@ import (
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/node/internal/keyhistory"
+	"github.com/pharos-registry/pharos/cmd/node/internal/tokenkey"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/service/auth"
 )
+
+const tokenKeyFile = "token.key"
 
 // openSigner returns the signer of login tokens, whose keys come from the key history. If one of them is
 // the generated key, the nodes of a cluster share it.
@@ -27,6 +30,21 @@ func openSigner(p *clusterPart) (*auth.Signer, error) {
 		return nil, err
 	}
 	return signer, history.SetGenerated(secret)
+}
+
+// shareTokenKey passes the cluster's key to apply as soon as this node has it, and after each change. The
+// node is not ready before that.
+func shareTokenKey(p *clusterPart, apply func(secret string) error) error {
+	key, err := tokenkey.Share(tokenkey.Options{
+		Peer: p.peer, Members: p.members, Raft: p.raft, Log: p.env.log, File: tokenKeyPath(&p.env.settings),
+		Apply: apply, IsFirstStandby: p.recovery.IsFirstStandby,
+	})
+	if err != nil {
+		return err
+	}
+	p.env.clusterLoops = append(p.env.clusterLoops, key.Run)
+	p.env.warmUpHooks = append(p.env.warmUpHooks, key.Await)
+	return nil
 }
 
 func tokenKeyPath(set *settings.Settings) string {

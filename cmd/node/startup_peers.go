@@ -75,7 +75,7 @@ func (e *env) checkMembers(ctx context.Context, credentials peer.Credentials) er
 	joined, _ := cluster.Known(filepath.Join(e.settings.Data.Dir, datadir.Roster)) // likewise
 	members := slices.Compact(slices.Sorted(slices.Values(slices.Concat(listed, joined, e.inputs.join))))
 	members = slices.DeleteFunc(members, func(member string) bool { return cluster.SameAddr(member, self) })
-	peers, failures := fetchSecretStatus(ctx, transport, members)
+	peers, failures := rotation.FetchStatus(ctx, transport, members)
 	if err = e.evaluateMembers(peers, failures); err != nil {
 		err = fmt.Errorf("cannot join the cluster: %w", err)
 	}
