@@ -3,8 +3,8 @@
 // server's settings or data directory are in cmd/internal/offline, and what they share with the server
 // is in its sibling packages datadir, databases, peering and pendingreset.
 //
-// The protocols between the nodes are not here: the package asks no quorum, and registers no peer handler
-// beyond the few that test/layout names.
+// The protocols between the nodes belong to consistency, the services and the packages under internal.
+// test/layout rejects peer requests and their handlers here, with the exceptions that it names.
 //
 // Read startup.go (checks), node.go (construction), run.go (startup and shutdown) and env.go
 // (lifecycle hooks) first. The other files are grouped by prefix, by part.
