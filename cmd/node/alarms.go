@@ -39,17 +39,22 @@ type alarmPart struct {
 }
 
 type alarmDeps struct {
-	auth         *auth.Service
-	naming       *naming.Service
-	config       *config.Service
-	catalog      *catalog.Service
-	sla          *sla.Service
-	history      alarmHistory
-	namespaces   *namespace.Service
-	clientList   *clients.Service
-	nodeState    func() nodes.State
+	auth       *auth.Service
+	naming     *naming.Service
+	config     *config.Service
+	catalog    *catalog.Service
+	sla        *sla.Service
+	history    alarmHistory
+	namespaces *namespace.Service
+	clientList *clients.Service
+	self       alarmSelf
+	workflows  detect.Workflows
+}
+
+// alarmSelf gives alarms access to the state of this node.
+type alarmSelf struct {
+	state        func() nodes.State
 	certificates func() []*x509.Certificate
-	workflows    detect.Workflows
 }
 
 // alarmHistory gives alarms access to the change history.
@@ -66,7 +71,7 @@ func newAlarms(ctx context.Context, e *env, store *dataStore, c *clusterPart, de
 // open builds the alarm service and registers its sources and metrics.
 func (p *alarmPart) open(ctx context.Context) (err error) {
 	o := alarm.Options{
-		SLA: p.deps.sla, Lags: p.deps.config.Lags(), Certificates: p.deps.certificates, Self: p.deps.nodeState, Send: p.send,
+		SLA: p.deps.sla, Lags: p.deps.config.Lags(), Certificates: p.deps.self.certificates, Self: p.deps.self.state, Send: p.send,
 		Store: p.store.recordStore(), Peers: p.cluster.allNodes, File: filepath.Join(p.env.settings.Data.Dir, alarmsFile), Log: p.env.log,
 		Owner: func(k naming.Key) (owner, team string) {
 			c := p.deps.catalog.Get(k)

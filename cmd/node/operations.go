@@ -47,7 +47,7 @@ type enabledServices struct {
 	naming    *naming.Service
 }
 
-func (n *Node) buildOperations(ctx context.Context) error {
+func (n *Node) buildOperations(ctx context.Context) (err error) {
 	n.operations.enabled.naming = n.naming.serviceIfEnabled()
 	n.operations.enabled.config = n.config.serviceIfEnabled()
 	if n.operations.enabled.config != nil {
@@ -57,7 +57,17 @@ func (n *Node) buildOperations(ctx context.Context) error {
 		config: n.config.service, naming: n.naming.service, syncer: n.naming.syncer,
 	})
 	n.buildStatus()
-	if err := n.buildAlarms(ctx); err != nil {
+	n.alarms, err = newAlarms(ctx, n.env, n.store, n.cluster, &alarmDeps{
+		auth: n.auth.service, naming: n.naming.service, config: n.config.service,
+		catalog: n.governance.catalog, sla: n.governance.sla,
+		workflows: detect.Workflows{
+			Rollouts: n.governance.rollouts, ConfigGuards: n.governance.configGuards, ChangeRequests: n.governance.changeRequests, Journal: n.config.journal,
+		},
+		self:       alarmSelf{n.naming.nodeState, n.tls.certificateSource()},
+		namespaces: n.operations.namespaces, clientList: n.operations.clientList,
+		history: alarmHistory{n.operations.history.Feed(n.store.mainDB), n.operations.history.Causes(n.governance.usage)},
+	})
+	if err != nil {
 		return err
 	}
 	n.buildRecovery()
@@ -69,20 +79,6 @@ func (n *Node) buildOperations(ctx context.Context) error {
 		Config: n.config.service, Naming: n.naming.service, Members: n.cluster.members,
 	})
 	return nil
-}
-
-func (n *Node) buildAlarms(ctx context.Context) (err error) {
-	n.alarms, err = newAlarms(ctx, n.env, n.store, n.cluster, &alarmDeps{
-		auth: n.auth.service, naming: n.naming.service, config: n.config.service,
-		catalog: n.governance.catalog, sla: n.governance.sla,
-		workflows: detect.Workflows{
-			Rollouts: n.governance.rollouts, ConfigGuards: n.governance.configGuards, ChangeRequests: n.governance.changeRequests, Journal: n.config.journal,
-		},
-		nodeState: n.naming.nodeState, certificates: n.tls.certificateSource(),
-		namespaces: n.operations.namespaces, clientList: n.operations.clientList,
-		history: alarmHistory{n.operations.history.Feed(n.store.mainDB), n.operations.history.Causes(n.governance.usage)},
-	})
-	return err
 }
 
 // buildStatus builds the services that report on nodes and clients.

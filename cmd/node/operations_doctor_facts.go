@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"crypto/x509"
+	"errors"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/readiness"
 	"github.com/pharos-registry/pharos/middleware/conn"
+	"github.com/pharos-registry/pharos/persistence/recoverycopy"
 	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 	"github.com/pharos-registry/pharos/service/monitoring/selfcheck"
 )
@@ -54,7 +56,7 @@ func (f *nodeFacts) Details() selfcheck.Details {
 	d := selfcheck.Details{NotReady: f.cluster.readiness.Explainer(readiness.NotReady | readiness.NoConfigs)(), Rotation: f.rotation.progress()}
 	if f.copier != nil {
 		if err := f.copier.lastErr.Load(); err != nil {
-			d.CopyErr = *err
+			d.CopyError, d.CopyForeign = recoverycopy.DescribeError(*err), errors.Is(*err, recoverycopy.ErrForeign)
 		}
 	}
 	if f.env.inputs.peerAuth.Method == peering.ByDatabase {

@@ -75,9 +75,10 @@ type State struct {
 // Details holds the facts that only the doctor reports.
 type Details struct {
 	NotReady          error
-	CopyErr           error // why the last attempt to update the recovery copy failed
-	NodeKeyErr        error // why the node's key is not in the external database
-	PlaintextGRPCPort int   // the gRPC port if it accepts plaintext although TLS is enabled, and otherwise 0
+	CopyError         string // why the last update of the recovery copy failed; empty after a success
+	CopyForeign       bool   // that update failed because the copy belongs to another server
+	NodeKeyErr        error  // why the node's key is not in the external database
+	PlaintextGRPCPort int    // the gRPC port if it accepts plaintext although TLS is enabled, and otherwise 0
 	Rotation          Rotation
 }
 
@@ -141,7 +142,7 @@ func (c *Checker) All(ctx context.Context) doctor.Findings {
 	machine, _ := stall.Fetch(&c.fileChecks, fileCheckTimeout, c.checkMachine)
 	found = append(found, machine...)
 	details := c.o.Node.Details()
-	c.checkStorage(ctx, details.CopyErr, &found)
+	c.checkStorage(ctx, &details, &found)
 	c.o.Databases.CheckNacosDifferences(ctx, &c.o.Settings.Nacos, c.o.Self, &found)
 	if details.NotReady != nil {
 		found.Add("not_ready", c.o.Self, "error", details.NotReady.Error())

@@ -3,7 +3,6 @@ package selfcheck
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"strconv"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/persistence/recoverycopy"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 	"github.com/pharos-registry/pharos/service/monitoring/doctor"
@@ -44,7 +42,7 @@ func (c *Checker) checkDatabase(ctx context.Context, found *doctor.Findings) {
 	}
 }
 
-func (c *Checker) checkStorage(ctx context.Context, copyErr error, found *doctor.Findings) {
+func (c *Checker) checkStorage(ctx context.Context, details *Details, found *doctor.Findings) {
 	if c.o.Databases.External == nil {
 		c.checkDatabase(ctx, found)
 	}
@@ -55,24 +53,23 @@ func (c *Checker) checkStorage(ctx context.Context, copyErr error, found *doctor
 		found.Add("backups_beside_data", "")
 	}
 	if c.o.Databases.External != nil {
-		c.checkRecoveryCopy(copyErr, found)
+		c.checkRecoveryCopy(details, found)
 		if unmigrated, err := c.o.Databases.CountUnmigrated(ctx); err == nil {
 			CheckUnmigrated(found, c.o.Self, unmigrated)
 		}
 	}
 }
 
-// checkRecoveryCopy reports a clone that is on hold, and err, the result of the last update of the copy.
-func (c *Checker) checkRecoveryCopy(err error, found *doctor.Findings) {
+// checkRecoveryCopy reports a clone that is on hold, and a failed update of the copy.
+func (c *Checker) checkRecoveryCopy(details *Details, found *doctor.Findings) {
 	if c.o.Databases.Embedded.Standing().CloneHeld() {
 		found.Add("clone_held", c.o.Self)
 	}
 	switch {
-	case err == nil:
-	case errors.Is(err, recoverycopy.ErrForeign):
+	case details.CopyForeign:
 		found.Add("copy_foreign", c.o.Self)
-	default:
-		found.Add("copy_failing", c.o.Self, "error", recoverycopy.DescribeError(err))
+	case details.CopyError != "":
+		found.Add("copy_failing", c.o.Self, "error", details.CopyError)
 	}
 }
 
