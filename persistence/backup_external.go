@@ -238,7 +238,7 @@ func insertInto(table string, cols []string, rows int) string {
 // begin before it writes the rows. It returns ErrExists if the database has rows. If resumed is set
 // and the row counts already match the image, an earlier call committed, and Load returns nil
 // without writing.
-func (img Image) Load(ctx context.Context, to *DB, resumed bool, begin func() error) error {
+func (img Image) Load(ctx context.Context, to *External, resumed bool, begin func() error) error {
 	c := to.external.primary.Load()
 	if c == nil {
 		return to.external.unavailableError()

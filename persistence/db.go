@@ -38,6 +38,29 @@ type DB struct {
 	external *externalDB // nil for SQLite
 }
 
+// backend has the operations that both kinds of database implement, each in its own way.
+type backend interface {
+	dialect() *dialect
+	health(ctx context.Context) []SourceState
+	awaitNotified(ctx context.Context, k ConfigKey) error
+	close() error
+}
+
+func (d *DB) backend() backend {
+	if d.external != nil {
+		return d.external
+	}
+	return d.file
+}
+
+// localCopy returns the local copy of an external database, or nil if there is none.
+func (d *DB) localCopy() *LocalCopy {
+	if d.external == nil {
+		return nil
+	}
+	return d.external.cache
+}
+
 type observer func(Op, Result)
 
 // Options configures an embedded database. The zero value is valid.
@@ -157,22 +180,14 @@ func (d *DB) logWriteFailure(op Op, err error) {
 }
 
 // Product returns the name of the database product: "SQLite", "MySQL" or "PostgreSQL".
-func (d *DB) Product() string { return d.dialect().name }
+func (d *DB) Product() string { return d.backend().dialect().name }
 
-func (d *DB) dialect() *dialect {
-	if d.external == nil {
-		return sqliteDialect
-	}
-	return dialectOf(d.external.sources[0].db)
-}
+func (*sqliteDB) dialect() *dialect { return sqliteDialect }
+
+func (e *externalDB) dialect() *dialect { return dialectOf(e.sources[0].db) }
 
 // Close waits for writes in progress and closes the database.
-func (d *DB) Close() error {
-	if d.external != nil {
-		return d.external.close()
-	}
-	return d.file.close()
-}
+func (d *DB) Close() error { return d.backend().close() }
 
 // readMode controls whether a query may use the local copy while the external database is
 // unavailable.

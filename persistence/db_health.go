@@ -19,14 +19,17 @@ type SourceState struct {
 }
 
 // Health returns the state of each database host, in configuration order.
-func (d *DB) Health(ctx context.Context) []SourceState {
-	if d.external == nil {
-		err := d.file.query(ctx, "SELECT 1 FROM config_info LIMIT 1", nil, func(*sql.Rows) error { return nil })
-		return []SourceState{{Master: true, Down: err}}
-	}
-	primary := d.external.primary.Load()
-	out := make([]SourceState, 0, len(d.external.sources))
-	for i, s := range d.external.sources {
+func (d *DB) Health(ctx context.Context) []SourceState { return d.backend().health(ctx) }
+
+func (d *sqliteDB) health(ctx context.Context) []SourceState {
+	err := d.query(ctx, "SELECT 1 FROM config_info LIMIT 1", nil, func(*sql.Rows) error { return nil })
+	return []SourceState{{Master: true, Down: err}}
+}
+
+func (e *externalDB) health(context.Context) []SourceState {
+	primary := e.primary.Load()
+	out := make([]SourceState, 0, len(e.sources))
+	for i, s := range e.sources {
 		addr, _, _ := strings.Cut(s.name, "/")
 		host, _, err := net.SplitHostPort(addr)
 		if err != nil {
@@ -36,7 +39,7 @@ func (d *DB) Health(ctx context.Context) []SourceState {
 		if isStandby, down := s.Down(); down != nil && (primary == nil || !isStandby) {
 			st.Down = down
 		} else if primary == nil {
-			st.Down = d.external.unavailableError()
+			st.Down = e.unavailableError()
 		} else if st.Master {
 			st.Unwritable = firstErr(primary.checkNoDump(), s.Unwritable())
 		}

@@ -39,7 +39,7 @@ func TestFallbacks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			db, ctx := openExternal(t, optionsThrough(s, tc.rule)), t.Context()
-			if err := (persistence.Image{DB: newReplica(t, publish("restored", "one"))}).Load(ctx, db, false, func() error { return nil }); err != nil {
+			if err := (persistence.Image{DB: newReplica(t, publish("restored", "one"))}).Load(ctx, persistence.ExternalOf(db), false, func() error { return nil }); err != nil {
 				t.Fatal(err)
 			}
 			for i := range 3 {

@@ -78,7 +78,7 @@ func TestInheritedDatabase(t *testing.T) {
 		img := must(persistence.OpenImage(path, nil))(t)
 		defer func() { _ = img.DB.Close() }()
 		restored := openExternal(t, optionsFor(s, s.Create("restored"), ""))
-		if err := img.Load(t.Context(), restored, false, func() error { return nil }); err != nil {
+		if err := img.Load(t.Context(), persistence.ExternalOf(restored), false, func() error { return nil }); err != nil {
 			t.Fatal(err)
 		}
 		checkInherited(t, restored)

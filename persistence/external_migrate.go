@@ -58,7 +58,7 @@ func MoveAgain(ctx context.Context, from, to *DB, now time.Time) (Moved, error) 
 	// target already had.
 	for _, step := range []func(context.Context, *DB, *DB) error{m.copyTables, m.copyRevocations, m.copyConfigs, m.copyGrays, m.copyHistory} {
 		if err := step(ctx, from, to); err != nil {
-			return m, to.dialect().addValueAdvice(err)
+			return m, to.backend().dialect().addValueAdvice(err)
 		}
 	}
 	if _, err := to.Apply(ctx, CorrectUsage{now}); err != nil {

@@ -46,7 +46,7 @@ func TestMoveAndRestoreCopySameRows(t *testing.T) {
 		must(s.DB(name).ExecContext(t.Context(), "CREATE TABLE config_info_aggr LIKE old.config_info_aggr"))(t)
 		return openExternal(t, o)
 	}
-	if err := (persistence.Image{DB: from}).Load(ctx, empty("restored"), false, func() error { return nil }); err != nil {
+	if err := (persistence.Image{DB: from}).Load(ctx, persistence.ExternalOf(empty("restored")), false, func() error { return nil }); err != nil {
 		t.Fatal(err)
 	}
 	must(persistence.Move(ctx, from, empty("moved"), now))(t)
@@ -143,7 +143,7 @@ func TestRestoreIntoTheLayoutOfNacos3(t *testing.T) {
 	)
 	s := mariadb.Start(t)
 	o := persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, s.Create("third"))}, Layout: "3"}
-	if err := (persistence.Image{DB: from}).Load(ctx, openExternal(t, o), false, func() error { return nil }); err != nil {
+	if err := (persistence.Image{DB: from}).Load(ctx, persistence.ExternalOf(openExternal(t, o)), false, func() error { return nil }); err != nil {
 		t.Fatal(err)
 	}
 	for _, table := range []string{"config_info", "config_info_gray", "his_config_info"} {

@@ -237,7 +237,7 @@ func testNUL(t *testing.T, s *postgres.Server) {
 			t.Errorf("%+v", u)
 		}
 	}
-	err := persistence.Image{DB: newReplica(t, publish("odd", "a\x00b"))}.Load(ctx, db, false, func() error { return nil })
+	err := persistence.Image{DB: newReplica(t, publish("odd", "a\x00b"))}.Load(ctx, persistence.ExternalOf(db), false, func() error { return nil })
 	if err == nil || !strings.Contains(err.Error(), `column content of config "odd"`) || !strings.Contains(err.Error(), "encryption.key") {
 		t.Errorf("a restore: %v", err)
 	}
@@ -313,7 +313,7 @@ func testRestoreWithLimitedPrivileges(t *testing.T, s *postgres.Server) {
 	for i := range 20 { // more rows than a write has attempts
 		ops = append(ops, publish(strconv.Itoa(i), "text"))
 	}
-	if err := (persistence.Image{DB: newReplica(t, ops...)}).Load(t.Context(), db, false, func() error { return nil }); err != nil {
+	if err := (persistence.Image{DB: newReplica(t, ops...)}).Load(t.Context(), persistence.ExternalOf(db), false, func() error { return nil }); err != nil {
 		t.Fatal(err)
 	}
 	if res := mustApply(t, db, publish("next", "text")); res.ID != 21 {

@@ -31,10 +31,10 @@ func testRestoreInSeveralStatements(t *testing.T, s database.Server) {
 	content := strings.Repeat("x", 100<<10)
 	img := persistence.Image{DB: newReplica(t, publish("a", content), publish("b", content), publish("c", content))}
 	to, errBegin := openExternal(t, optionsFor(s, s.Create("nacos"), "")), errors.New("cannot begin")
-	if err := img.Load(t.Context(), to, false, func() error { return errBegin }); !errors.Is(err, errBegin) {
+	if err := img.Load(t.Context(), persistence.ExternalOf(to), false, func() error { return errBegin }); !errors.Is(err, errBegin) {
 		t.Fatalf("got %v, want the error of begin", err)
 	}
-	if err := img.Load(t.Context(), to, false, func() error { return nil }); err != nil {
+	if err := img.Load(t.Context(), persistence.ExternalOf(to), false, func() error { return nil }); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"a", "b", "c"} {

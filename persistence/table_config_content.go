@@ -33,8 +33,8 @@ func (t *Text) Is(digest string) bool {
 // empty. It returns ErrNotFound if the version does not exist, and ErrConflict if its MD5 differs
 // from digest.
 func (d *DB) Text(ctx context.Context, k ConfigKey, gray, digest string) (string, error) {
-	if d.external != nil && d.external.cache != nil {
-		if text, ok := d.external.cache.content(ctx, k, gray, digest); ok {
+	if c := d.localCopy(); c != nil {
+		if text, ok := c.content(ctx, k, gray, digest); ok {
 			return text, nil
 		}
 		if t := d.tracker(); t != nil {
@@ -79,8 +79,8 @@ func (q querier) content(ctx context.Context, k ConfigKey, gray, digest string) 
 // Texts returns the content of up to a few hundred configs by ID, omitting unknown IDs. It uses the
 // local copy if there is one, so the content may be stale and callers must check the digests.
 func (d *DB) Texts(ctx context.Context, ids []int64) (map[int64]Text, error) {
-	if d.external != nil && d.external.cache != nil {
-		d = d.external.cache.db
+	if c := d.localCopy(); c != nil {
+		d = c.db
 	}
 	s, err := d.querier(liveOnly)
 	if err != nil || len(ids) == 0 {
@@ -106,14 +106,19 @@ func (d *DB) Texts(ctx context.Context, ids []int64) (map[int64]Text, error) {
 // Notified waits until the observers have been notified of every write to a config that this node
 // had committed before the call.
 func (d *DB) Notified(ctx context.Context, k ConfigKey) error {
-	if d.external != nil {
-		d.external.writeLocks.acquire(k)()
-		return nil
-	}
+	return d.backend().awaitNotified(ctx, k)
+}
+
+func (e *externalDB) awaitNotified(_ context.Context, k ConfigKey) error {
+	e.writeLocks.acquire(k)()
+	return nil
+}
+
+func (d *sqliteDB) awaitNotified(ctx context.Context, _ ConfigKey) error {
 	notified := make(chan struct{})
 	select {
-	case d.file.tasks <- func() { close(notified) }:
-	case <-d.file.done:
+	case d.tasks <- func() { close(notified) }:
+	case <-d.done:
 		return ErrClosed
 	case <-ctx.Done():
 		return ctx.Err()

@@ -31,8 +31,8 @@ type Resealed struct {
 // If encryption is enabled, it also vacuums the embedded database or the local copy, so that free
 // pages retain no old content.
 func (d *DB) Reseal(ctx context.Context) (counts Resealed, err error) {
-	if d.external != nil && d.external.cache != nil {
-		if _, err := d.external.cache.db.Reseal(ctx); err != nil {
+	if c := d.localCopy(); c != nil {
+		if _, err := c.db.Reseal(ctx); err != nil {
 			return counts, fmt.Errorf("local copy of the external database: %w", err)
 		}
 	}

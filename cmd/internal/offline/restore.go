@@ -125,7 +125,7 @@ func (r Restore) loadExternal(ctx context.Context, a *backup.Archive) error {
 	// The marker shows whether an interrupted restore used the same backup.
 	resumed := string(pendingChecksum) == a.Manifest.SHA256
 	wasEmpty := false // Load calls the function only if the database is empty
-	err = a.Image.Load(ctx, to.DB, resumed, func() error {
+	err = a.Image.Load(ctx, to, resumed, func() error {
 		wasEmpty = true
 		return backup.WriteFile(marker, func(f *os.File) error {
 			_, err := f.WriteString(a.Manifest.SHA256)
