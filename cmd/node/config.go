@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"net"
 
@@ -23,7 +22,8 @@ type configPart struct {
 	service      *config.Service
 	journal      *config.Applier     // the change set journal
 	approvalGate *changerequest.Gate // enforces approval policies
-	longPolls    *park.Lot           // holds waiting long polls
+	directWrites changerequest.DirectWrites
+	longPolls    *park.Lot // holds waiting long polls
 
 	follower *dbsync.Follower // nil without an external database
 }
@@ -41,6 +41,7 @@ func newConfig(ctx context.Context, e *env, store *dataStore, c *clusterPart, de
 	if p.approvalGate, err = changerequest.NewGate(ctx, p.store.recordStore(), p.store.mainDB != p.store.embeddedDB); err != nil {
 		return nil, err
 	}
+	p.directWrites = changerequest.DirectWrites{Node: c.readiness, Gate: p.approvalGate}
 	if err = p.loadConfigs(ctx, deps); err != nil {
 		return nil, err
 	}
@@ -68,7 +69,7 @@ func (p *configPart) loadConfigs(ctx context.Context, deps *configDeps) error {
 		Retention: p.env.retention,
 		Store:     p.store.Main, Log: p.env.log, Leads: p.cluster.isLeader,
 		Elected: p.cluster.leaderChanged, Shared: p.store.mainDB != p.store.embeddedDB,
-		Cache: set.Cache, MaxContent: set.MaxContent, MaxGray: set.GrayVersions, Gate: p.checkDirectWrite, Places: deps.places,
+		Cache: set.Cache, MaxContent: set.MaxContent, MaxGray: set.GrayVersions, Gate: p.directWrites, Places: deps.places,
 		CountServices: deps.countServices,
 		Quotas: persistence.Quotas{
 			Cluster: int64(set.ClusterQuota), Group: int64(set.GroupQuota),
@@ -87,11 +88,6 @@ func (p *configPart) loadConfigs(ctx context.Context, deps *configDeps) error {
 		p.store.mainDB.ObserveRestore(p.service.Reload)
 	}
 	return p.service.Load(ctx)
-}
-
-// checkDirectWrite returns an error if a change to config k requires, or might require, approval.
-func (p *configPart) checkDirectWrite(k persistence.ConfigKey) error {
-	return cmp.Or(config.CheckWritable(p.cluster.readiness), p.approvalGate.Admit(k))
 }
 
 // serviceIfEnabled returns the config service, or nil if nacos.functionMode disables it.

@@ -139,7 +139,7 @@ func (n *Node) configRoutes() [][]middleware.Route {
 		Peers: n.cluster.allNodes, Masker: n.masker, Lot: n.config.longPolls, Queries: n.queries,
 		Previews: n.governance.previews, Log: n.env.log, NoParamCheck: !n.env.settings.Naming.ParamCheck,
 	}
-	keys := console.KeyRoutes(replace.New(n.config.service, n.governance.usage, n.masker, n.config.checkDirectWrite), n.operations.namespaces, n.masker)
+	keys := console.KeyRoutes(replace.New(n.config.service, n.governance.usage, n.masker, n.config.directWrites.Admit), n.operations.namespaces, n.masker)
 	return [][]middleware.Route{
 		configs.Routes(d), configs.ApplyRoutes(d, n.config.journal, n.governance.files),
 		configs.ConsoleRoutes(d, n.governance.configGuards, n.governance.files),

@@ -47,7 +47,7 @@ func (n *Node) buildRecovery() {
 	n.operations.migration = &transfer.Server{
 		Store: n.store.Main, Embedded: n.store.Embedded, Records: &n.store.records,
 		Config: n.operations.enabled.config, Naming: n.operations.enabled.naming, Spaces: n.operations.namespaces,
-		Auth: n.auth.service, Gate: n.config.checkDirectWrite, Identity: n.store.GenerationIDs,
+		Auth: n.auth.service, Gate: n.config.directWrites.Admit, Identity: n.store.GenerationIDs,
 	}
 }
 

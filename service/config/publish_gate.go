@@ -7,6 +7,12 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
+// Gate decides which configs may change without approval. A server uses changerequest.DirectWrites.
+type Gate interface {
+	// Admit returns an error if a change to config k requires, or might require, approval.
+	Admit(k Key) error
+}
+
 type approvedKey struct{}
 
 // Approved returns a context whose writes bypass the approval gate, Options.Gate.
@@ -28,7 +34,7 @@ func (o *Options) checkGate(ctx context.Context, keys ...Key) error {
 		return nil
 	}
 	for _, k := range keys {
-		if err := o.Gate(k); err != nil && ctx.Value(approvedKey{}) == nil && !service.PlanOf(ctx).IsDryRun() {
+		if err := o.Gate.Admit(k); err != nil && ctx.Value(approvedKey{}) == nil && !service.PlanOf(ctx).IsDryRun() {
 			return err
 		}
 	}

@@ -28,7 +28,7 @@ type Options struct {
 
 	// Gate is the approval gate. It may reject any config change whose context is not Approved. If
 	// it is nil, all changes pass.
-	Gate Permit
+	Gate Gate
 
 	// CompareSecrets finds the secrets that a restore or an undo would replace. If it is nil, no config has secrets.
 	CompareSecrets SecretComparer

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/pharos-registry/pharos/consistency/readiness"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -125,4 +126,15 @@ func (g *Gate) Admit(k config.Key) error {
 	}
 	return service.Errorf(service.Forbidden, "changes in the namespace %s require approval; create a change request by submitting %s/%s as a draft", p.Namespace, k.Group, k.DataID).
 		Keyed("review_required", "namespaceId", p.Namespace)
+}
+
+// DirectWrites is the [config.Gate] of a server. It also rejects a change if this node's policies may be wrong.
+type DirectWrites struct {
+	Node *readiness.Tracker
+	Gate *Gate
+}
+
+// Admit implements [config.Gate].
+func (d DirectWrites) Admit(k config.Key) error {
+	return cmp.Or(config.CheckWritable(d.Node), d.Gate.Admit(k))
 }

@@ -46,12 +46,12 @@ func newFixture(t *testing.T) *fixture {
 	gate, err := changerequest.NewGate(t.Context(), recordStore, false)
 	st.Must(t, err)
 	l.o = changerequest.Options{Store: recordStore, Gate: gate, Leads: func() bool { return true }}
-	l.o.Configs = config.New(config.Options{Store: storetest.New(l.c.DB, l.write), Log: log, MaxContent: 16 << 20, Gate: func(k config.Key) error {
+	l.o.Configs = config.New(config.Options{Store: storetest.New(l.c.DB, l.write), Log: log, MaxContent: 16 << 20, Gate: gateFunc(func(k config.Key) error {
 		if fn := l.planning.Load(); k.DataID == "b" && fn != nil && l.planning.CompareAndSwap(fn, nil) {
 			(*fn)()
 		}
 		return gate.Admit(k)
-	}})
+	})})
 	l.ann, l.bob = l.user("rw", "prod:*:*"), l.user("rw", "prod:*:*")
 	l.restart()
 	st.Must(t, l.publish(t.Context(), "old", "a", "b"))
@@ -323,3 +323,8 @@ func TestExemptions(t *testing.T) {
 		}
 	})
 }
+
+// gateFunc adapts a function to config.Gate.
+type gateFunc func(config.Key) error
+
+func (g gateFunc) Admit(k config.Key) error { return g(k) }

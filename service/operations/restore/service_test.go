@@ -32,7 +32,7 @@ func rejectGated(k config.Key) error {
 // options returns the options of a node whose configs are in rows, and the node's change set journal.
 func options(c *st.Cluster, node int, rows *persistence.DB, write storetest.Commit) (restore.Options, *config.Applier) {
 	embedded, main := store.Plain(c.DB).WithBarrier(current), storetest.New(rows, write)
-	configs := config.New(config.Options{Store: main, Gate: rejectGated, Leads: func() bool { return node == 0 }, Log: slog.New(slog.DiscardHandler)})
+	configs := config.New(config.Options{Store: main, Gate: gateFunc(rejectGated), Leads: func() bool { return node == 0 }, Log: slog.New(slog.DiscardHandler)})
 	journal := config.NewApplier(configs, config.Journal{Store: embedded, Peers: c.Nodes[node].Peers})
 	return restore.Options{
 		Config: configs, Embedded: embedded, Rows: main,
@@ -138,3 +138,8 @@ func TestLeaderCompletesARestore(t *testing.T) {
 		st.Equal(t, "writes of the leader", writes.Load(), 2)
 	})
 }
+
+// gateFunc adapts a function to config.Gate.
+type gateFunc func(config.Key) error
+
+func (g gateFunc) Admit(k config.Key) error { return g(k) }
