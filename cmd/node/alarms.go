@@ -25,6 +25,7 @@ import (
 	"github.com/pharos-registry/pharos/service/monitoring/sla"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/operations/copier"
 	"github.com/pharos-registry/pharos/service/operations/nodes"
 )
 
@@ -106,7 +107,7 @@ func (p *alarmPart) open(ctx context.Context) (err error) {
 // send delivers a notification, unless the database is a clone that is on hold.
 func (p *alarmPart) send(ctx context.Context, to *notify.Target, m notify.Message) error {
 	if p.store.embeddedDB.Standing().CloneHeld() {
-		return errors.New("notifications are on hold because the database is a clone; " + cloneAdvice)
+		return errors.New("notifications are on hold because the database is a clone; " + copier.CloneAdvice)
 	}
 	return p.env.inputs.sender.Send(ctx, to, m)
 }

@@ -181,7 +181,7 @@ func (o *overlap) awaitHolder() {
 			n := d.pods[0].running.Load()
 			return n == nil || n.store.embeddedDB.Standing().Follows()
 		})
-		if d := o.running[0]; !follows && slices.ContainsFunc(d.pods, func(p *simulatedPod) bool { return p.running.Load().copier.unheld.Load() }) {
+		if d := o.running[0]; !follows && slices.ContainsFunc(d.pods, func(p *simulatedPod) bool { return p.running.Load().copier.Unheld() }) {
 			d.log.Info("STEP: take over")
 			_, _, err := o.nodeOf(d).copier.TakeOver(o.t.Context())
 			st.Must(o.t, err)

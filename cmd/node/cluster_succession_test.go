@@ -91,7 +91,7 @@ func (o *overlap) update(u rollingUpdate, plan deploymentPlan) {
 	if u.succeeds {
 		want = "1 false false"
 	}
-	st.Equal(o.t, "former copies, alarm, warning", fmt.Sprint(len(kept), n.copier.unheld.Load(), warns), want)
+	st.Equal(o.t, "former copies, alarm, warning", fmt.Sprint(len(kept), n.copier.Unheld(), warns), want)
 	if !u.succeeds {
 		_, _, err := n.copier.TakeOver(o.t.Context())
 		st.Must(o.t, err)

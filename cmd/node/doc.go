@@ -21,7 +21,7 @@
 //   - dataStore holds a [store.Store] for each database, through which all services write.
 //   - clusterPart receives the databases and the embedded store. It connects the membership, Raft, the
 //     write barrier, the recovery and the readiness, which are packages under consistency.
-//   - recoveryCopier receives the dataStore and the cluster, and replicates the embedded database
+//   - [copier.Copier] receives the embedded store, and replicates the embedded database
 //     to an external database.
 //   - authPart receives the dataStore and the cluster, and holds authentication and the audit log.
 //   - tlsPart receives the node's address, and holds the certificate of the client ports.

@@ -23,6 +23,7 @@ import (
 	"github.com/pharos-registry/pharos/service/monitoring/detect"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming/health"
+	"github.com/pharos-registry/pharos/service/operations/copier"
 )
 
 // Options holds the dependencies that the caller of New provides.
@@ -62,7 +63,7 @@ type Node struct {
 	storage *storagePart
 	cluster *clusterPart
 	store   *dataStore
-	copier  *recoveryCopier // nil without an external database
+	copier  *copier.Copier // nil without an external database
 	auth    *authPart
 	tls     *tlsPart
 
@@ -145,10 +146,10 @@ func (n *Node) buildStorage(ctx context.Context) (err error) {
 	n.cluster = newCluster(n.env, n.storage, n.store.Embedded)
 	var recoveryCopy *recoverycopy.Copy
 	if n.storage.external != nil {
-		if n.copier, err = newRecoveryCopier(ctx, n.env, n.store, n.cluster); err != nil {
+		if n.copier, err = newCopier(ctx, n.env, n.store, n.cluster); err != nil {
 			return err
 		}
-		recoveryCopy = n.copier.recoveryCopy
+		recoveryCopy = n.copier.Copy()
 		if err = n.storage.warnOfUnmigratedData(ctx); err != nil {
 			return err
 		}

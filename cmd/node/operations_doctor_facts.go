@@ -18,6 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence/recoverycopy"
 	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 	"github.com/pharos-registry/pharos/service/monitoring/selfcheck"
+	"github.com/pharos-registry/pharos/service/operations/copier"
 )
 
 // nodeFacts collects the state of the parts for the doctor's local checks and their metrics. It
@@ -28,7 +29,7 @@ type nodeFacts struct {
 	cluster *clusterPart
 	tls     *tlsPart
 
-	copier     *recoveryCopier // nil without an external database
+	copier     *copier.Copier // nil without an external database
 	rotation   *rotationWatcher
 	connBudget *conn.Budget
 	self       string
@@ -40,7 +41,7 @@ func (f *nodeFacts) State() selfcheck.State {
 	s := selfcheck.State{
 		Connections: f.connBudget.Open(), Drained: f.cluster.readiness.IsDrained(),
 		AwaitsPeers: f.cluster.readiness.IsStarting() && !f.cluster.readiness.StartedLeaderless(),
-		CopyUnheld:  f.copier != nil && f.copier.unheld.Load(),
+		CopyUnheld:  f.copier != nil && f.copier.Unheld(),
 	}
 	if err := f.storage.damage.Load(); err != nil {
 		s.Damage = *err
@@ -55,8 +56,8 @@ func (f *nodeFacts) State() selfcheck.State {
 func (f *nodeFacts) Details() selfcheck.Details {
 	d := selfcheck.Details{NotReady: f.cluster.readiness.Explainer(readiness.NotReady | readiness.NoConfigs)(), Rotation: f.rotation.progress()}
 	if f.copier != nil {
-		if err := f.copier.lastErr.Load(); err != nil {
-			d.CopyError, d.CopyForeign = recoverycopy.DescribeError(*err), errors.Is(*err, recoverycopy.ErrForeign)
+		if err := f.copier.Err(); err != nil {
+			d.CopyError, d.CopyForeign = recoverycopy.DescribeError(err), errors.Is(err, recoverycopy.ErrForeign)
 		}
 	}
 	if f.env.inputs.peerAuth.Method == peering.ByDatabase {

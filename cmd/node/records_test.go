@@ -128,8 +128,8 @@ func testRecordsSurviveDataDirectoryLoss(t *testing.T, db database.Server) {
 	set.Storage.Platform, set.Storage.Sources = keys["spring.datasource.platform"], []settings.DataSource{{URL: keys["db.url.0"], User: keys["db.user.0"], Password: keys["db.password.0"]}}
 	f := openShopNode(t, set)
 	f.writeRecords()
-	st.Must(t, f.copier.recoveryCopy.Keep(t.Context()))
-	st.Must(t, f.copier.recoveryCopy.Release(t.Context()))
+	st.Must(t, f.copier.Copy().Keep(t.Context()))
+	st.Must(t, f.copier.Copy().Release(t.Context()))
 	f.stop()
 	set.Data.Dir = t.TempDir()
 	checkRecords(t, openShopNode(t, set).Node, everyKind)

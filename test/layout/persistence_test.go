@@ -10,7 +10,7 @@ import (
 func TestPersistenceBoundaries(t *testing.T) {
 	importers := map[string][]string{
 		"persistence/tracker":      {"cmd/node", "service/config/dbsync"},
-		"persistence/recoverycopy": {"cmd/node", "cmd/internal/offline", "consistency/recovery", "service/base/store"},
+		"persistence/recoverycopy": {"cmd/node", "cmd/internal/offline", "consistency/recovery", "service/base/store", "service/operations/copier"},
 	}
 	forEachImport(t, "", func(file, imported string) {
 		allowed, isRestricted := importers[imported]

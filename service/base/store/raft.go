@@ -134,3 +134,6 @@ func (r *replica) whyUnconfirmed() string {
 		return "the cluster has no leader that this node can reach"
 	}
 }
+
+// Leads reports whether this node is the Raft leader. It is true if Raft does not replicate s.
+func (s *Store) Leads() bool { return s.raft == nil || s.raft.Log.Leads() }
