@@ -12,6 +12,22 @@ import (
 // linearizable is the only valid value of middleware.ReadHeader.
 const linearizable = "linearizable"
 
+// Readiness provides the Options.Ready of a server.
+type Readiness struct{ Node *readiness.Tracker }
+
+// Check returns an error if this node does not serve the clients of module m. For Core, it returns an
+// error if this node serves nobody.
+func (r Readiness) Check(m middleware.Module) error {
+	switch m {
+	case middleware.Core:
+		return r.Node.Check(readiness.NoManagement)
+	case middleware.Naming:
+		return r.Node.Check(readiness.NoDiscovery)
+	default:
+		return r.Node.CheckConfigs()
+	}
+}
+
 // requireReady returns the middleware that responds with 503 while this node does not serve a route. The
 // client routes of a module wait for that module, whose data may be incomplete until then, and SDKs retry
 // a 503 on the next node. Probes and requests forwarded by a peer are exempt. If a client asks for a

@@ -47,7 +47,7 @@ func (n *Node) openAPI() (err error) {
 		Off:         disabledModule(set.Server),
 		Masker:      n.masker,
 		HSTS:        n.tls.httpConfig != nil,
-		Ready:       n.cluster.checkModule,
+		Ready:       controller.Readiness{Node: n.cluster.readiness}.Check,
 		Current:     n.store.Embedded.Current,
 		Barrier:     httpBarrier(n.cluster.writes),
 		Closed:      registry.Closed(n.naming.service),
@@ -204,17 +204,4 @@ func httpBarrier(m *barrier.Member) controller.WriteBarrier {
 		return nil
 	}
 	return m.Barrier
-}
-
-// checkModule returns an error if this node does not serve the clients of module m. For Core,
-// it returns an error if this node serves nobody.
-func (p *clusterPart) checkModule(m middleware.Module) error {
-	switch m {
-	case middleware.Core:
-		return p.readiness.Check(readiness.NoManagement)
-	case middleware.Naming:
-		return p.readiness.Check(readiness.NoDiscovery)
-	default:
-		return p.readiness.CheckConfigs()
-	}
 }
