@@ -12,7 +12,6 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/distro"
 	"github.com/pharos-registry/pharos/controller/rpc/probe"
-	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/health"
 )
@@ -52,16 +51,7 @@ func (p *namingPart) openHealthChecks() {
 			checks.Changed(health.Key(k))
 		}
 	})
-	// A change to a cluster's health check settings is invisible to subscribers, so the observer
-	// above does not report it.
-	p.store.embeddedDB.Observe(func(op persistence.Op, _ persistence.Result) {
-		switch op := op.(type) {
-		case persistence.PutCluster:
-			checks.Changed(toHealthKey(op.ServiceKey))
-		case persistence.RemoveService:
-			checks.Changed(toHealthKey(op.ServiceKey))
-		}
-	})
+	p.service.ObserveCheckSettings(func(k naming.Key) { checks.Changed(health.Key(k)) })
 	p.env.metrics.MustRegister(checksTotal, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "pharos_checked_instances", Help: "Number of instances for which this node runs health checks.",
 	}, func() float64 { return float64(checks.Len()) }), prometheus.NewGaugeFunc(prometheus.GaugeOpts{
@@ -83,10 +73,6 @@ func (p *namingPart) ownsHealthCheck(ip string, port uint16) bool {
 	}
 	v := p.cluster.members.View()
 	return distro.Owner(v, net.JoinHostPort(ip, strconv.Itoa(int(port)))) == v.Self
-}
-
-func toHealthKey(k persistence.ServiceKey) health.Key {
-	return health.Key{Namespace: k.Namespace, Group: k.Group, Service: k.Name}
 }
 
 // newProbes returns the probe for each health check type.

@@ -55,6 +55,19 @@ func divert(plan *service.Plan, op persistence.Op) error {
 	return plan.CheckWrite()
 }
 
+// ObserveCheckSettings calls changed after the health check settings of a service's clusters may have changed.
+// Such a change is invisible to subscribers, so Observe does not report it. The Service must have a store.
+func (s *Service) ObserveCheckSettings(changed func(Key)) {
+	s.loader.db.Observe(func(op persistence.Op, _ persistence.Result) {
+		switch op := op.(type) {
+		case persistence.PutCluster:
+			changed(keyOf(op.ServiceKey))
+		case persistence.RemoveService:
+			changed(keyOf(op.ServiceKey))
+		}
+	})
+}
+
 // rowKey converts k to its database key.
 func rowKey(k Key) persistence.ServiceKey {
 	return persistence.ServiceKey{Namespace: k.Namespace, Group: k.Group, Name: k.Service}
