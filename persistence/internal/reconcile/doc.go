@@ -32,7 +32,7 @@
 // A [Tracker] holds the state of one node. It reads through [Database], and acts and tells the time
 // through [Node]. It starts no goroutine, so TestSchedules can run three trackers in an order that a
 // seed fixes. Calls to those interfaces must therefore not depend on the order of a map.
-// persistence/external_sync_ports.go implements them.
+// Package persistence/tracker implements them.
 //
 // A served version is replaced by a look at the database (look.go), a local write (write.go), a peer's
 // write (report.go), a peer's held version (peers.go), or a peer's newer version during an outage
