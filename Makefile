@@ -224,7 +224,7 @@ lint: $(LINT) ## run the linters, including the checks of go vet and go fix
 	go mod tidy -diff
 
 # Packages that support tests, and hooks that tests in other packages need.
-TEST_ONLY := ^(test|cmd/nodetest|consistency/peer/peertest|service/servicetest)/| (Node[.]Handler|WithStalls|WithDelays)$$
+TEST_ONLY := ^(test|cmd/nodetest|consistency/peer/peertest|service/servicetest|service/base/store/storetest)/| (Node[.]Handler|WithStalls|WithDelays)$$
 .PHONY: deadcode
 deadcode: $(DEADCODE) ## find functions that neither the binary nor cmd/pharostest reaches
 	@all=$$($(GC_ENV) $(DEADCODE) -tags nomsgpack ./test/support/goapi $(addsuffix /...,./cmd ./consistency ./controller ./middleware ./persistence ./service)); \

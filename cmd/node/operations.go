@@ -70,8 +70,8 @@ func (n *Node) buildOperations(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	n.buildRecovery()
-	n.buildDiagnosis()
+	n.buildRecovery()  //nolint:contextcheck // its handlers outlive the startup
+	n.buildDiagnosis() //nolint:contextcheck // so do its metrics
 	n.buildConsole()
 	n.env.loops = append(n.env.loops, n.operations.monitor.Run)
 	n.operations.monitor.Follow(live.Sources{

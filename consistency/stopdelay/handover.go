@@ -6,6 +6,7 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 // After it has skipped a server, nginx sends it one trial request, and skips it again until a request completes.
@@ -47,12 +48,12 @@ func (d *Delay) HandOver(ctx context.Context) {
 	}
 	if d.polls.Waiting() > 0 {
 		d.polls.Release()
-		time.Sleep(repollTime)
+		sleep.For(ctx, repollTime)
 	}
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	limited, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	cluster.Ask[struct{}, struct{}](ctx, d.members, d.peer, rpcRelease, struct{}{}) // The stop continues if a peer fails.
-	time.Sleep(responseTime)
+	cluster.Ask[struct{}, struct{}](limited, d.members, d.peer, rpcRelease, struct{}{}) // The stop continues if a peer fails.
+	sleep.For(ctx, responseTime)
 }
 
 // mayBeOnTrial reports whether there are running peers, and all of them have restarted within settledTime, and

@@ -75,7 +75,7 @@ func TestLeaderlessClusterKeepsRecoveryCopy(t *testing.T) {
 	}
 	other, succeeded := open(t), make(chan bool, 1)
 	go func() {
-		began, err := recoverycopy.New(other, to, other.Apply, nil).Begin(ctx) //nolint:contextcheck // New reads one row of a local file
+		began, err := recoverycopy.New(other, to, other.Apply, nil).Begin(ctx)
 		succeeded <- began || err != nil
 	}()
 	wait.True(t, "the other server has decided", func() bool {
