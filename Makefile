@@ -207,11 +207,9 @@ race: modules h2spec ## run the tests of the server's packages, or of PACKAGES, 
 	@CGO_ENABLED=1 GOEXPERIMENT=$(EXPERIMENTS) GORACE=atexit_sleep_ms=0 $(call tests,-race $(UNINSTRUMENTED:%='-gcflags=%/...=-race=false -dwarf=false') $(RAFT_FLAGS) -cpu 1 -parallel 4 $(PACKAGES))
 
 # These packages share state between requests, connections or nodes. "make race" also covers the remaining
-# services, and the simulations of whole nodes, Raft and databases, for which CI has no time. The slowest packages
-# start first, and CI runs their tests only with the race detector.
-SLOW_SHARED_STATE := service/naming service/config service/auth consistency/distro
-SHARED_STATE := $(SLOW_SHARED_STATE) cmd/node/internal/... cmd/internal/peerkeys persistence/internal/... controller/... middleware/... \
-	$(addprefix consistency/,backlog barrier cluster lease peer readiness stall stopdelay) \
+# services and cmd/nodetest. The slowest packages start first, and CI runs their tests only with the race detector.
+SLOW_SHARED_STATE := cmd/node persistence service/config/dbsync consistency/raftlog service/naming service/config
+SHARED_STATE := $(SLOW_SHARED_STATE) cmd/node/... cmd/internal/peerkeys persistence/... consistency/... controller/... middleware/... \
 	$(addprefix service/,auth/... base/peers base/records base/store config/listeners console/live dns/resolve nacos3/fuzzy nacos3/lock) \
 	$(addprefix service/,naming/health naming/push operations/drain)
 .PHONY: race-shared
