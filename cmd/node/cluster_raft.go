@@ -5,12 +5,12 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/recoverycopy"
+	"github.com/pharos-registry/pharos/service/base/store"
 )
 
 // leaderTimeout limits how long a read or write waits for a Raft leader. It is shorter than the
@@ -43,7 +43,7 @@ func (p *clusterPart) openRaft(ctx context.Context, joining bool) (resumed, hasL
 	}
 	r := p.env.settings.Cluster.Raft
 	o := raftlog.Options{
-		Dir: dir, Peer: p.peer, Members: p.members, Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: databases.StateMachine{Log: dbLog}},
+		Dir: dir, Peer: p.peer, Members: p.members, Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: store.StateMachine{Log: dbLog}},
 		Logger: p.env.log, OwnData: hasLocalData, Joining: joining,
 		AwaitAll:       !p.env.settings.Storage.External(),
 		Follows:        p.env.settings.Cluster.Pods && !isFirstPod(),

@@ -32,10 +32,10 @@ func inspectProduct(t *testing.T, folder string, fn func(file string, n ast.Node
 	}
 }
 
-// A durable write runs from a service to its store, and never through the package that assembles them.
-func TestNodeIsNotOnTheWritePath(t *testing.T) {
-	writes := regexp.MustCompile(`^persistence\.Op$|\.Propose$|\b(db|\w*DB|external)\.Apply$|\b(Embedded|embedded|Main)\.Write$`)
-	inspectProduct(t, "cmd/node/", func(file string, n ast.Node) {
+// A durable write runs from a service to its store, and never through the packages that assemble them.
+func TestCommandsAreNotOnTheWritePath(t *testing.T) {
+	writes := regexp.MustCompile(`^persistence\.Op$|\b([Rr]aft|Log)\.Propose$|\.ApplyBatch$|\b(db|\w*DB|external)\.Apply$|\b(Embedded|embedded|Main)\.Write$`)
+	inspectProduct(t, "cmd/", func(file string, n ast.Node) {
 		x, ok := n.(*ast.SelectorExpr)
 		if !ok || file == "cmd/node/preflight_plan.go" { // preflight probes a rehearsal, which commits nothing
 			return

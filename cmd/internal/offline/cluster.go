@@ -20,6 +20,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/recoverycopy"
+	"github.com/pharos-registry/pharos/service/base/store"
 	"github.com/pharos-registry/pharos/service/operations/admin"
 )
 
@@ -156,7 +157,7 @@ func (r *Rescue) withPeer(fn func(*peer.Node, raftlog.Options) error) error {
 	if err == nil {
 		err = fn(p, raftlog.Options{
 			Dir: filepath.Join(r.dir, datadir.Raft), Peer: p, Members: members, Logger: r.log, Fatal: func(error) {},
-			Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: databases.StateMachine{Log: persistence.NewLog(r.db)}},
+			Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: store.StateMachine{Log: persistence.NewLog(r.db)}},
 			Identity: recoverycopy.ClusterIdentity{DB: r.db},
 		})
 	}

@@ -16,7 +16,7 @@ import (
 
 // Cluster describes the nodes that replicate a database.
 type Cluster struct {
-	Log     *raftlog.Node // applies its entries to the database
+	Log     *raftlog.Node // applies its entries to the database, through a [StateMachine]
 	Members *cluster.Membership
 	Writes  *barrier.Source // the write barrier's source for Log
 

@@ -1,4 +1,4 @@
-package databases
+package store
 
 import (
 	"encoding/json"
