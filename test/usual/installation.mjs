@@ -53,16 +53,18 @@ async function startMySQL() {
   return { port, sql };
 }
 
-/** Starts nginx with the manual's short configuration for the ports, and returns its address. directives go into the http block. */
-export async function startNginx(ports, directives = '') {
+/** Starts nginx with the manual's short configuration for the ports, and returns its address. With buffersStreams, it holds back event streams. */
+export async function startNginx(ports, { buffersStreams = false } = {}) {
   const directory = mkdtempSync(path.join(scratch, 'nginx-'));
   const address = `${outsideAddress()}:${(await freePorts(1))[0]}`;
   const remaining = [...ports];
-  const site = firstBlock('docs/production.md', 'nginx').replace(/server \S+;/g, () => `server 127.0.0.1:${remaining.shift()};`).replace(/listen \d+/, `listen ${address}`)
+  let site = firstBlock('docs/production.md', 'nginx').replace(/server \S+;/g, () => `server 127.0.0.1:${remaining.shift()};`).replace(/listen \d+/, `listen ${address}`)
     .replace(/access_log .*/, ''); // the tests read the access log of the http block
+  // nginx passes on each chunk of an HTTP/1.1 response, even while it buffers.
+  if (buffersStreams) site = site.replace('proxy_http_version 1.1;', 'proxy_http_version 1.0; proxy_ignore_headers X-Accel-Buffering;');
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path tmp;`).join(' ');
   writeFileSync(path.join(directory, 'nginx.conf'), `daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
-    http { ${paths} log_format upstreams '$upstream_addr $status $uri $sent_http_content_encoding'; access_log access.log upstreams; ${directives} ${site} }`);
+    http { ${paths} log_format upstreams '$upstream_addr $status $uri $sent_http_content_encoding'; access_log access.log upstreams; ${site} }`);
   const url = `http://${address}/nacos/`;
   await startDaemon('nginx', ['-p', directory, '-c', 'nginx.conf'], () => fetch(url, { method: 'HEAD' }));
   return { address, url, accessLog: () => readFileSync(path.join(directory, 'access.log'), 'utf8') };

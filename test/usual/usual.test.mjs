@@ -195,7 +195,7 @@ test('the same work continues while each node is replaced', { skip }, async () =
 
 // A second nginx in front has the same effect, because the first one removes the header.
 test('the console stays current if nginx also buffers the event stream', { skip }, async () => {
-  const nginx = await startNginx(on.server.ports, 'proxy_ignore_headers X-Accel-Buffering;');
+  const nginx = await startNginx(on.server.ports, { buffersStreams: true });
   const page = await on.open({ allow: [/^401 GET .*\/me$/] });
   await page.goto(`${nginx.url}#/ns/public/configs`);
   await logIn(page);
